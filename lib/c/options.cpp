@@ -4,6 +4,7 @@
 #include "c/boundary.hpp"
 #include "c/handles.hpp"
 #include "flotilla/model/consumers.hpp"
+#include "flotilla/model/import.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "flotilla/standard.hpp"
 
@@ -82,6 +83,8 @@ int flotilla_options_add_standard_commands(flotilla_options* options) {
   return guarded([&] {
     require(options);
     options->commands.add(standard_commands());
+    if (options->commands.find(detail::duplicates_import, 1) == nullptr)
+      options->commands.add(model::import_duplicates());
   });
 }
 

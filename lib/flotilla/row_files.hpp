@@ -16,7 +16,10 @@ namespace flotilla::detail::rows {
 
 inline constexpr std::size_t record_bytes_max = std::size_t{64} << 20;
 
-enum class Format : std::uint8_t { json_lines, csv, exact_csv };
+/// `postgres` is only read.
+enum class Format : std::uint8_t { json_lines, csv, exact_csv, plain_csv, postgres };
+/// Gets a sentence about each decision that the user should see.
+using Remark = std::function<void(const std::string&)>;
 
 struct Row {
   std::uint64_t line = 0;
@@ -32,7 +35,12 @@ struct Reading {
   std::optional<Format> format;
   std::string encoding;
   std::string delimiter;
-  std::string decimal;
+  std::vector<std::string> decimals;    ///< each is a mark, or COLUMN=MARK
+  std::vector<std::string> time_units;  ///< likewise
+  std::vector<std::string> nulls;
+  std::vector<std::string> hex_columns;
+  std::vector<std::string> minor_unit_columns;
+  std::optional<bool> has_escapes;
   std::string dates;
   std::optional<bool> has_quotes;
   std::string comment;
@@ -41,11 +49,14 @@ struct Reading {
   std::uint64_t skipped_lines = 0;
   std::vector<std::string> columns;
   std::vector<std::string> key_columns;
+  std::string key_separator = "/";
+  std::optional<std::uint64_t> first_number;  ///< the keys count from here
   std::string value_column;
+  bool has_whole_rows = false;
   std::vector<std::string> ignored_columns;
+  std::vector<std::string> skipped_tables;
   std::vector<model::RecordedTable> recorded;
-  /// Gets a sentence about each decision that the user should see.
-  std::function<void(const std::string&)> remark = [](const std::string&) {};
+  Remark remark = [](const std::string&) {};
 };
 
 /// Returns how many bytes it has filled; 0 at the end.
@@ -60,6 +71,8 @@ struct Writing {
   std::optional<model::RecordedTable> recorded;
   std::string table;  ///< if each line must name it
   bool has_duplicates = false;
+  std::string null = {};  ///< the cell of an empty optional
+  Remark remark = [](const std::string&) {};
 };
 /// Appends a stored pair. Error: invalid_argument, if it is not of the recorded type.
 using Writer = std::function<Result<void>(std::string_view key, std::string_view value, std::string& text)>;

@@ -2,235 +2,371 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
-#include <cmath>
 
 #include "encoding/text.hpp"
-#include "encoding/typed_value.hpp"
+#include "flotilla/model/decimal.hpp"
 #include "flotilla/value_text.hpp"
+#include "rows/literals.hpp"
+#include "rows/spellings.hpp"
 
 namespace flotilla::detail::rows {
 namespace {
 
-__extension__ using Nanoseconds = __int128;
-constexpr std::int64_t billion = 1'000'000'000;
-constexpr std::string_view decimal_digits = "0123456789";
-constexpr std::string_view base64_begin = R"({"base64":")";
-/// Precedes the number of a date or a time that has no exact form in ISO 8601.
-constexpr std::string_view stored_mark = "stored:";
+using encoding::Int128;
+using Kind = Scalar::Kind;
 
-bool is_digits(std::string_view text) {
-  return text.find_first_not_of(decimal_digits) == text.npos;
+/// From here on, a program that computes with doubles may have rounded an integer.
+constexpr std::int64_t exact_integer_end = std::int64_t{1} << 53;
+
+/// Already names its cell.
+class NamedMisfit : public Misfit {
+  using Misfit::Misfit;
+};
+
+void or_misfit(const Result<void>& done) {
+  if (!done) throw Misfit("{}", done.error().message());
 }
 
-/// Returns 0 if a tick of a time or a duration is no whole number of nanoseconds.
-std::int64_t tick_of(const TypeTree& type) {
-  const std::string_view ratio = type.number;
-  const Nanoseconds above = Nanoseconds{billion} * read_count(ratio.substr(0, ratio.find('/'))).value_or(0);
-  const Nanoseconds below = read_count(ratio.substr(ratio.find('/') + 1)).value_or(0);
-  return below > 0 && above % below == 0 && above / below <= INT64_MAX ? static_cast<std::int64_t>(above / below) : 0;
+bool is_temporal(Kind kind) {
+  return kind == Kind::date || kind == Kind::time || kind == Kind::duration;
 }
 
-std::string iso_date(std::chrono::year_month_day date) {
-  return fmt::format("{:04}-{:02}-{:02}", int{date.year()}, unsigned{date.month()}, unsigned{date.day()});
+std::string_view without_padding(std::string_view text) {
+  return text.empty() || (text.front() > ' ' && text.back() > ' ') ? text : trimmed(text);
 }
 
-std::optional<std::string> iso_moment(const TypeTree& type, const Json& value) {
-  using namespace std::chrono;
-  if (!value.is_number_integer() || (value.is_number_unsigned() && value.get<std::uint64_t>() > INT64_MAX))
-    return std::nullopt;
-  const auto number = value.get<std::int64_t>();
-  if (type.kind == "date") {
-    const std::string text = fmt::format("{:04}-{:02}-{:02}", number / 10'000, number / 100 % 100, number % 100);
-    return read_time(text) ? std::optional(text) : std::nullopt;
+/// Returns the value of an option such as `--decimal . --decimal price=,` for one column.
+std::string_view choice_for(const std::vector<std::string>& choices, const auto& is_column) {
+  std::string_view general;
+  for (const std::string_view choice : choices) {
+    const std::size_t sign = choice.rfind('=');
+    if (sign != choice.npos && is_column(choice.substr(0, sign))) return choice.substr(sign + 1);
+    if (sign == choice.npos) general = choice;
   }
-  constexpr Nanoseconds day = Nanoseconds{86'400} * billion;
-  constexpr sys_days first = year(0) / 1 / 1;
-  const Nanoseconds since = Nanoseconds{number} * tick_of(type) - first.time_since_epoch().count() * day;
-  if (tick_of(type) == 0 || since < 0 || since / day >= (sys_days(year(10'000) / 1 / 1) - first).count())
-    return std::nullopt;
-  std::string text = iso_date(first + days(static_cast<int>(since / day)));
-  if (tick_of(type) % day == 0) return text;
-  const auto second = static_cast<int>(since % day / billion);
-  std::string fraction = fmt::format(".{:09}", static_cast<int>(since % billion));
-  fraction.resize(fraction.find_last_not_of(".0") + 1);
-  return fmt::format("{}T{:02}:{:02}:{:02}{}Z", text, second / 3600, second / 60 % 60, second % 60, fraction);
+  return general;
 }
 
-Json json_in(std::string_view text) {
-  auto document = encoding::Document::from_json(text, encoding::arguments_depth_max);
-  if (!document) throw Misfit("must be JSON. In the cell, {}", document.error().message());
-  if (document->repeats_field()) throw Misfit("has a field twice");
-  return std::move(document->root());
-}
-
-/// Returns the digits of a whole number that may have separators between its thousands; nullopt if it is none.
-std::optional<std::string> without_groups(std::string_view text, char decimal) {
-  const std::array<std::string_view, 8> separators{
-      decimal == ',' ? "." : ",", " ", "'", "_", "\u00a0", "\u202f", "\u2009", "\u2019"};
-  std::string digits(text.substr(0, text.find_first_not_of(decimal_digits)));
-  if (digits.size() < text.size() && (digits.empty() || digits.size() > 3 || digits[0] == '0')) return std::nullopt;
-  for (text.remove_prefix(digits.size()); !text.empty(); text.remove_prefix(3)) {
-    const auto separator =
-        std::ranges::find_if(separators, [&](std::string_view one) { return text.starts_with(one); });
-    if (separator == separators.end()) return std::nullopt;
-    text.remove_prefix(separator->size());
-    if (text.size() < 3 || !is_digits(text.substr(0, 3))) return std::nullopt;
-    digits += text.substr(0, 3);
-  }
-  return digits;
-}
-
-/// Puts a date such as "1 Feb 2026" or "February 1, 2026" into the order of ISO 8601.
-std::optional<std::string> with_month_number(std::string_view text) {
-  constexpr std::array<std::string_view, 12> months{"january",   "february", "march",    "april",
-                                                    "may",       "june",     "july",     "august",
-                                                    "september", "october",  "november", "december"};
-  constexpr std::string_view separators = " ,.-/";
-  std::array<std::string, 3> parts;
-  for (std::string& part : parts) {
-    text.remove_prefix(std::min(text.find_first_not_of(separators), text.size()));
-    part = in_lowercase(text.substr(0, text.find_first_of(separators)));
-    text.remove_prefix(part.size());
-  }
-  if (!is_digits(parts[0])) std::swap(parts[0], parts[1]);
-  const auto month = std::ranges::find_if(months, [&](std::string_view name) { return name.starts_with(parts[1]); });
-  if (parts[1].size() < 3 || month == months.end()) return std::nullopt;
-  return fmt::format("{}-{}-{}{}", parts[2], month - months.begin() + 1, parts[0], text);
+/// Multiplies a number by 10^unit.
+Int128 nanoseconds_of(std::string_view digits, unsigned unit) {
+  if (const auto whole = read_decimal(digits, 0)) return Int128{*whole} * power_of_ten(unit);
+  const auto exact = read_decimal(digits, unit);
+  return exact ? *exact : throw Misfit("{}", exact.error().message());
 }
 
 }  // namespace
 
+std::string simple_name(std::string_view name) {
+  std::string simple = in_lowercase(name);
+  for (std::size_t at = 0; (at = simple.find("\u00a0", at)) != std::string::npos;) simple.replace(at, 2, "  ");
+  std::erase_if(
+      simple, [](char letter) { return letter == '_' || letter == '-' || static_cast<unsigned char>(letter) <= ' '; });
+  return name.starts_with('_') ? '_' + simple : simple;
+}
+
 bool needs_apostrophe(std::string_view text) {
+  if (text.empty() || (text[0] >= 'A' && text[0] <= 'z')) return false;
   text.remove_prefix(std::min(text.find_first_not_of('\''), text.size()));
-  if (text.size() > 1 && text[0] == '-' && is_digits(text.substr(1))) return false;
+  if (is_plain_number(text, false)) return false;
   text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
   constexpr std::array beginnings{"=", "+", "-", "@", "\t", "\r", "\n", "\uff1d", "\uff0b", "\uff0d", "\uff20"};
   return std::ranges::any_of(beginnings, [&](const char* one) { return text.starts_with(one); });
 }
 
 std::optional<Bytes> bytes_in_cell(std::string_view cell) {
-  if (!cell.starts_with(base64_begin) || !cell.substr(base64_begin.size()).ends_with("\"}")) return std::nullopt;
-  return encoding::base64_decode(cell.substr(base64_begin.size(), cell.size() - base64_begin.size() - 2));
+  if (!encoding::take_prefix(cell, R"({"base64":")") || !cell.ends_with("\"}")) return std::nullopt;
+  return encoding::base64_decode(cell.substr(0, cell.size() - 2));
 }
 
-std::string cell_of_bytes(std::string_view bytes, bool is_marked) {
-  const bool is_plain =
-      is_utf8(bytes) && bytes.find('\0') == bytes.npos && !bytes_in_cell(bytes) && !(is_marked && bytes.empty());
-  return is_plain ? std::string(bytes) : fmt::format(R"({}{}"}})", base64_begin, encoding::base64(bytes));
+CellReader::CellReader(const Reading& how, Doubts& doubts, bool expects_point)
+    : how_(how), doubts_(doubts), expects_point_(expects_point) {}
+
+CellReader::Field& CellReader::field_of(const TypeTree& type, std::string_view column) {
+  if (const auto known = fields_.find(&type); known != fields_.end()) return known->second;
+  const auto is_column = [&](std::string_view name) { return simple_name(name) == simple_name(column); };
+  Field field{Scalar(type), std::string(column)};
+  if (const std::string_view mark = choice_for(how_.decimals, is_column); !mark.empty()) field.decimal_mark = mark[0];
+  const std::string_view unit = is_temporal(field.scalar.kind()) ? choice_for(how_.time_units, is_column) : "";
+  if (!unit.empty() && unit != "stored") field.unit = unit == "s" ? 9 : unit == "ms" ? 6 : unit == "us" ? 3 : 0;
+  field.has_stored_units = unit == "stored" || std::ranges::any_of(how_.minor_unit_columns, is_column);
+  field.is_hex = std::ranges::any_of(how_.hex_columns, is_column);
+  return fields_.emplace(&type, std::move(field)).first->second;
 }
 
-std::string cell_of(const TypeTree& type, const Json& value) {
-  if (value.is_null()) return {};
-  if (value.is_string()) return cell_of_bytes(value.get_ref<const std::string&>(), type.kind == "optional");
-  const TypeTree& inner = without_optional(type);
-  if (inner.kind != "date" && inner.kind != "time") return value.dump();
-  return iso_moment(inner, value).value_or(std::string(stored_mark) + value.dump());
+bool CellReader::is_null_word(const Field& field, std::string_view word) {
+  word = without_padding(word);
+  if (word == "null" || word == "NULL") return !field.scalar.number_of(word);  // an enumerator may have this name
+  return word.empty() || word == "\\N";
 }
 
-bool is_odd_moment(const TypeTree& type, const Json& value) {
-  return value.is_number_integer() && cell_of(type, value).starts_with(stored_mark);
-}
-
-char CellReader::decimal_mark(std::string_view digits, bool is_whole) {
-  const std::size_t last = digits.find_last_of(".,");
-  if (decimal_ != '\0' || last == digits.npos) return decimal_ != '\0' ? decimal_ : '.';
-  const char mark = digits[last];
-  if (digits.find(mark) < last) return decimal_ = mark == '.' ? ',' : '.';
-  const bool may_group = digits.size() == last + 4 && last >= 1 && last <= 3 && digits[0] != '0';
-  if (may_group && (is_whole || mark != '.' || !expects_point_))
-    throw Misfit("may have a decimal mark or a separator of thousands. Add --decimal . or --decimal ,");
-  return decimal_ = mark;
-}
-
-Json CellReader::read_number(std::string_view text, bool is_whole) {
-  if (std::int64_t plain = 0; is_whole && integer_of(text, plain)) return plain;
-  // Accountants write (250) or 250-.
-  const bool has_brackets = text.starts_with('(') && text.ends_with(')');
-  if (const std::size_t begin = has_brackets ? 1 : 0;
-      (has_brackets || text.ends_with('-')) && text.find_first_of(decimal_digits) == begin)
-    return read_number(fmt::format("-{}", text.substr(begin, text.size() - 1 - begin)), is_whole);
-  const std::size_t minus = text.starts_with("\u2212") ? 3 : text.starts_with('-') ? 1 : 0;
-  text.remove_prefix(text.starts_with('+') ? 1 : minus);
-  if (const std::string word = in_lowercase(text); !is_whole && (word == "nan" || word == "inf" || word == "infinity"))
-    return json_in(encoding::json(bytes_of_non_finite(word == "nan" ? std::nan("")
-                                                      : minus > 0   ? -HUGE_VAL
-                                                                    : HUGE_VAL)));
-  const std::string_view digits = text.substr(0, text.find_first_of("eE"));
-  const std::string_view exponent = text.substr(digits.size());
-  const char mark = decimal_mark(digits, is_whole);
-  const std::string_view fraction = digits.substr(std::min(digits.find(mark), digits.size() - 1) + 1);
-  auto whole = without_groups(digits.substr(0, digits.find(mark)), mark);
-  if (!whole || !is_digits(fraction) || whole->size() + fraction.size() == 0)
-    throw Misfit("must be a number such as {}, without a unit", is_whole ? "1234" : fmt::format("1234{}5", mark));
-  if (is_whole && !exponent.empty())
-    throw Misfit("has an exponent, so a spreadsheet may have rounded it. Save all its digits");
-  if (is_whole && fraction.find_first_not_of('0') != fraction.npos) throw Misfit("must be a whole number");
-  whole->erase(0, whole->find_first_not_of('0'));
-  const std::string rest = is_whole ? "" : fmt::format(".{}0{}", fraction, exponent);
-  Json number =
-      Json::parse(fmt::format("{}{}{}", minus > 0 ? "-" : "", whole->empty() ? "0" : *whole, rest), nullptr, false);
-  if (!number.is_number()) throw Misfit("must be a number in the range of its type");
-  return number;
-}
-
-std::string CellReader::in_iso_order(std::string_view text) const {
-  if (text.size() == 8 && is_digits(text))
-    return fmt::format("{}-{}-{}", text.substr(0, 4), text.substr(4, 2), text.substr(6));
-  std::array<std::string_view, 3> parts;
-  std::string_view rest = text;
-  for (std::string_view& part : parts) {
-    if (&part != parts.data() && rest.find_first_of("./-") == 0) rest.remove_prefix(1);
-    part = rest.substr(0, rest.find_first_not_of(decimal_digits));
-    if (part.empty()) return with_month_number(text).value_or(std::string(text));
-    rest.remove_prefix(part.size());
+bool CellReader::is_nothing(const Field& field, const Cell& cell) {
+  if (!field.scalar.is_optional()) return false;
+  if (cell.form == Cell::Form::json) return cell.text == "null";
+  if (cell.form == Cell::Form::null) return true;
+  if (field.scalar.kind() != Kind::text) return is_null_word(field, cell.text);
+  if (!how_.nulls.empty() || !cell.text.empty()) return false;
+  if (cell.form == Cell::Form::quoted && has_bare_cells && !how_.format) {
+    doubts_.raise("quotes", field.column, [&] {
+      return fmt::format(
+          R"("" in the column {} counts as no value, which --format exact-csv confirms. For an empty text, as databases mean it, add --format plain-csv)",
+          field.column);
+    });
+  } else if (may_be_postgres) {
+    doubts_.warn("empty", field.column, [&] {
+      return fmt::format(
+          "an empty cell in the column {} counts as no value. If PostgreSQL has written it, add --format postgres",
+          field.column);
+    });
   }
-  if (parts[0].size() != 4) {
-    if (parts[2].size() != 4) throw Misfit("needs all four digits of its year");
-    // Nobody puts the month first between dots.
-    if (dates_.empty() && text[parts[0].size()] != '.')
-      throw Misfit("may begin with the day or the month. Add --dates dmy or --dates mdy");
-    parts = dates_ == "mdy" ? std::array{parts[2], parts[0], parts[1]} : std::array{parts[2], parts[1], parts[0]};
-  }
-  return fmt::format("{}-{}-{}{}", parts[0], parts[1], parts[2], rest);
+  return true;
 }
 
-Json CellReader::read_moment(const TypeTree& type, std::string_view text) const {
-  if (text.starts_with(stored_mark)) return json_in(text.substr(stored_mark.size()));
-  const bool is_date = type.kind == "date";
-  const auto moment = read_time(!is_date && is_digits(text) ? std::string(text) : in_iso_order(text));
-  if (!moment) throw Misfit("must be {}", is_date ? "a date such as 2026-12-18" : moment.error().message());
-  const Nanoseconds since = Nanoseconds{billion} * moment->second.time_since_epoch().count() + moment->fraction.count();
-  const std::int64_t tick = is_date ? 86'400 * billion : tick_of(type);
-  if (tick != 0 && type.parts[0].kind == "f") return static_cast<double>(static_cast<long double>(since) / tick);
-  if (tick == 0 || since % tick != 0) throw Misfit("is more precise than its type, which would lose a part of it");
-  if (since / tick != static_cast<std::int64_t>(since / tick)) throw Misfit("is beyond the range of its type");
-  if (!is_date) return static_cast<std::int64_t>(since / tick);
-  return Conversion<std::chrono::year_month_day>::to(std::chrono::floor<std::chrono::days>(moment->second));
-}
-
-Json CellReader::read(const TypeTree& type, std::string_view cell) {
-  const std::string_view text = trimmed(cell);
-  if (type.kind == "optional") {
-    constexpr std::array<std::string_view, 4> nothing{"", "null", "NULL", "\\N"};
-    return std::ranges::count(nothing, text) > 0 ? Json() : read(type.parts[0], text);
-  }
-  if (text.empty() && (type.kind == "list" || type.kind == "set" || type.kind == "map")) return Json::array();
-  if (text.empty()) throw Misfit("is empty, but the field is not optional");
-  if (text.starts_with('{')) return json_in(text);
-  if (type.is_integer() || type.kind == "f") return read_number(text, type.is_integer());
-  if (type.kind == "date" || type.kind == "time") return read_moment(type, text);
-  const auto or_misfit = [](const auto& value) {
-    return value ? Json(*value) : throw Misfit("must be {}", value.error().message());
+std::string_view CellReader::text_of(const Field& field, const Cell& cell) {
+  const std::string_view text = cell.text;
+  const auto about = [&](std::string_view rest) {
+    return fmt::format("{} in the column {} {}", shown(text), field.column, rest);
   };
-  if (type.kind == "bool") return or_misfit(read_truth(text));
-  if (type.kind != "duration") return json_in(text);
-  const std::chrono::nanoseconds tick(tick_of(type));
-  std::string units(text);
-  if (std::ranges::count(units, ':') == 2)
-    units.replace(units.find(':'), 1, "h").replace(units.rfind(':'), 1, "m") += 's';
-  const bool is_number = is_digits(units.substr(units.size() - 1)) && units.find(':') == std::string::npos;
-  return tick.count() == 0 || is_number ? read(type.parts[0], text) : or_misfit(read_duration(units, tick, tick));
+  if (cell.form == Cell::Form::null && !text.empty())
+    throw NamedMisfit("{}", about("stands for no value, but the field is not optional"));
+  if (field.is_hex) {
+    auto bytes = bytes_of_hex(text);
+    return decoded_ = bytes ? std::move(*bytes) : throw NamedMisfit("{}", about("must be pairs of hexadecimal digits"));
+  }
+  if (auto bytes = bytes_in_cell(text)) return decoded_ = std::move(*bytes);
+  if (cell.form != Cell::Form::bare) return text;
+  if (text.starts_with("\\x") && bytes_of_hex(text)) {
+    doubts_.warn("hex", field.column,
+                 [&] { return about("is stored as this text. If it is a bytea, name its column with --hex"); });
+  } else if (text == "\\N" && may_be_postgres && !how_.has_escapes) {
+    doubts_.raise("null", field.column, [&] {
+      return about(
+          "counts as this text, which --escapes no confirms. If it is PostgreSQL's NULL, add --format postgres");
+    });
+  } else if (how_.nulls.empty() && !how_.has_escapes &&
+             (text == "\\N" || (field.scalar.is_optional() && (text == "NULL" || text == "NA")))) {
+    doubts_.warn("null", field.column,
+                 [&] { return about(fmt::format("is stored as this text. For no value, add --null '{}'", text)); });
+  }
+  return text;
+}
+
+void CellReader::read(const TypePlace& place, Field& field, const Cell& cell, ValueWriter& out) {
+  column_ = field.column;
+  is_whole_ = false;
+  if (cell.form == Cell::Form::json) return read_json(place, "the column " + field.column, JsonView(cell.text), out);
+  const bool is_missing = cell.form == Cell::Form::null && !cell.text.empty() &&
+                          !(field.scalar.is_floating() && in_lowercase(cell.text) == "nan");
+  if (field.scalar.kind() == Kind::text || is_missing) return out.text(text_of(field, cell));
+  read_named(place, field, cell, out);
+}
+
+Bytes CellReader::read_whole(const TypeTree& type, std::string_view name, JsonView value) {
+  ValueWriter out;
+  column_ = name;
+  is_whole_ = true;
+  read_json({type}, name, value, out);
+  return out.take();
+}
+
+void CellReader::read_json(const TypePlace& place, std::string_view subject, JsonView value, ValueWriter& out) {
+  const auto spelling = [this](const TypePlace& inner, JsonView one, ValueWriter& to) {
+    return read_spelling(inner, one, to);
+  };
+  const auto done = encoding::encode_json(place, value, {.subject = subject, .read_spelling = spelling}, out);
+  if (!done) throw NamedMisfit("{}", done.error().message());
+}
+
+bool CellReader::read_spelling(const TypePlace& place, JsonView value, ValueWriter& out) {
+  if (is_whole_ && place.depth == 1 && !place.type.field.empty()) column_ = place.type.field;
+  if (!value.is_string() && !value.is_number()) return false;
+  Field& field = field_of(place.type, column_);
+  const Kind kind = field.scalar.kind();
+  if (value.is_number()) {
+    if (kind == Kind::none || kind == Kind::text || kind == Kind::uuid) return false;
+    return read_named(place, field, {value.raw(), Cell::Form::json}, out), true;
+  }
+  if (kind == Kind::text && !field.is_hex) return false;
+  const std::string text = value.string();
+  if (kind == Kind::text) return out.text(text_of(field, {text})), true;
+  const bool is_marker = texts_around_ == 0 && std::ranges::count(how_.nulls, text) > 0;
+  field.scalar.is_optional() && (is_marker || is_null_word(field, text)) ? out.nothing()
+                                                                         : read_named(place, field, {text}, out);
+  return true;
+}
+
+/// Adds the cell to an error.
+void CellReader::read_named(const TypePlace& place, Field& field, const Cell& cell, ValueWriter& out) try {
+  cell.form == Cell::Form::json ? read_json_number(field, cell.text, out)
+                                : read_word(place, field, without_padding(cell.text), out);
+} catch (const NamedMisfit&) {
+  throw;
+} catch (const Misfit& misfit) {
+  const bool may_be_null =
+      field.scalar.is_optional() && cell.text.size() < 10 && cell.text.find_first_of("0123456789'") == cell.text.npos;
+  throw NamedMisfit("{} in the column {} {}{}",
+                    cell.form == Cell::Form::json ? std::string(cell.text.substr(0, 60)) : shown(cell.text),
+                    field.column, misfit.what(),
+                    may_be_null ? fmt::format(". If it stands for no value, add --null='{}'", cell.text) : "");
+}
+
+void CellReader::read_word(const TypePlace& place, Field& field, std::string_view text, ValueWriter& out) {
+  const Scalar& scalar = field.scalar;
+  const Kind kind = scalar.kind();
+  if (kind == Kind::none || text.empty() || text[0] == '{' || text[0] == '[' || text.starts_with("\\x"))
+    return read_nested(place, field, text, out);
+  if (kind == Kind::truth || kind == Kind::uuid || text.starts_with(encoding::stored_mark))
+    return or_misfit(scalar.read(text, out));
+  if (kind == Kind::date || kind == Kind::time) {
+    if (!is_plain_number(text, true))
+      return scalar.read(text, out) ? void() : or_misfit(scalar.read(in_iso_order(text, how_.dates), out));
+    if (field.unit || field.has_stored_units) return read_number(field, text, out);
+    if (kind == Kind::date && text.size() == 8) return or_misfit(scalar.read(in_iso_order(text, {}), out));
+    throw Misfit("{}. If it counts from 1970, add --time-unit with s, ms, us or ns", scalar.expectation());
+  }
+  if (is_plain_number(text, field.decimal_mark == '.')) return read_number(field, text, out);
+  const bool is_number = kind == Kind::enumeration ? text.find_first_of("+-0123456789") == 0
+                         : kind == Kind::duration
+                             ? text.back() >= '0' && text.back() <= '9' && text.find(':') == text.npos
+                             : true;
+  if (!is_number) return or_misfit(scalar.read(text, out));
+  read_number(field, plain_number(text, [&](std::string_view digits) { return decimal_mark(field, digits); }), out);
+}
+
+void CellReader::read_nested(const TypePlace& place, const Field& field, std::string_view text, ValueWriter& out) {
+  const TypeTree& type = field.scalar.type();
+  const bool is_list = type.kind == "list" || type.kind == "set" || type.kind == "array";
+  if (text.empty() && type.kind != "list" && type.kind != "set" && type.kind != "map") {
+    throw Misfit("is empty, but the field is not optional{}",
+                 field.scalar.is_floating()
+                     ? R"(. If pandas has left out NaN, give to_csv() na_rep="NaN", and add --null NaN)"
+                     : "");
+  }
+  std::optional<std::string> json;
+  const auto bytes = is_list && (field.is_hex || text.starts_with("\\x")) ? bytes_of_hex(text) : std::nullopt;
+  if (bytes || text.empty()) {
+    std::string numbers;
+    for (const char byte : bytes.value_or("")) numbers += fmt::format("{}{}", numbers.empty() ? "" : ",", byte & 0xff);
+    json = '[' + numbers + ']';
+  } else if (text.starts_with(is_list ? '{' : '(')) {
+    json = json_of_postgres(text);
+    if (json && text.substr(1).starts_with('\'') && how_.format != Format::postgres && how_.format != Format::plain_csv)
+      throw Misfit(
+          "may be in the notation of Python or of PostgreSQL. For the latter, add --format plain-csv. In Python, make "
+          "it a list");
+  }
+  Result<JsonView> value = json ? JsonView(*json) : JsonView::parse(text);
+  if (!value) {
+    const auto python = JsonView::parse(json.emplace(json_of_python(text, is_list)));
+    value = python ? python : throw Misfit("must be JSON. In the cell, {}", value.error().message());
+  }
+  if (value->is_string()) throw Misfit("must be a list or an object");
+  ++texts_around_;
+  read_json(place, "the column " + field.column, *value, out);
+  --texts_around_;
+}
+
+void CellReader::read_json_number(const Field& field, std::string_view digits, ValueWriter& out) {
+  const Scalar& scalar = field.scalar;
+  if (scalar.kind() == Kind::truth) return or_misfit(scalar.read(digits, out));
+  if (is_temporal(scalar.kind())) check_time_number(field, digits);
+  const std::optional<Int128> integer = encoding::integer_of_text(digits);
+  if (scalar.kind() == Kind::decimal && !field.has_stored_units) {
+    if (is_whole_ && integer.value_or(0) != 0 && scalar.type().scale != 0U)
+      throw Misfit(
+          "may be an amount or a count of the smallest unit. Write an amount as a string, or add --minor-units {}",
+          field.column);
+    if (scalar.read(digits, out)) return;
+    // sqlite3 shows 0.99 as 0.98999999999999999111. A double keeps 15 digits.
+    std::string shortest;
+    encoding::append_floating(Json::parse(digits).get<double>(), 64, shortest);
+    const std::int64_t units = scalar.number_of(shortest).value_or(0);
+    return or_misfit(scalar.read(units != 0 && units / power_of_ten(15) == 0 ? shortest : digits, out));
+  }
+  if (integer || scalar.is_floating() || field.unit) return read_number(field, digits, out);
+  // Programs write 5.0 into a column that also has gaps.
+  const auto whole = read_decimal(digits, 0);
+  if (!whole) throw Misfit("{}", scalar.expectation());
+  if (*whole / exact_integer_end != 0)
+    throw Misfit("is a floating-point number, so it may have been rounded. Write it as an integer or a string");
+  read_number(field, is_plain_number(digits, true) ? std::string(digits) : std::to_string(*whole), out);
+}
+
+/// An export has the stored numbers, in its lines and in the JSON of its cells. Other files may count anything.
+void CellReader::check_time_number(const Field& field, std::string_view digits) {
+  if (field.unit || field.has_stored_units || texts_around_ > 0 || (is_whole_ && !doubts_.is_from_tool)) return;
+  const Scalar& scalar = field.scalar;
+  const Int128 number = encoding::integer_of_text(digits).value_or(read_decimal(digits, 0).value_or(0));
+  constexpr std::string_view advice = "Add --time-unit with s, ms, us, ns or stored; pandas writes ms";
+  if (scalar.kind() == Kind::date ? !scalar.has_meaning(number) || number < 0 || number > 99991231
+                                  : scalar.kind() == Kind::time && !encoding::date_of_time(number * scalar.tick()))
+    throw Misfit("is no date or time in the unit of its type. {}", advice);
+  if (scalar.kind() == Kind::date || number == 0) return;
+  if (scalar.kind() == Kind::time && number / 100'000'000 != 0 &&
+      number * scalar.tick() / encoding::day_nanoseconds / 365 == 0)
+    throw Misfit("would be a time around 1970 in the unit of its type. {}", advice);
+  if (scalar.tick() == 1'000'000) return;
+  if (doubts_.is_from_tool) throw Misfit("has no unit. {}", advice);
+  doubts_.warn("unit", field.column, [&] {
+    return fmt::format("the numbers in the column {} count units of {} s, as their type does. {}", field.column,
+                       scalar.type().number, advice);
+  });
+}
+
+void CellReader::read_number(const Field& field, std::string_view digits, ValueWriter& out) {
+  const Scalar& scalar = field.scalar;
+  const Kind kind = scalar.kind();
+  const auto has_meaning = [&] { return scalar.has_meaning(encoding::integer_of_text(digits).value_or(0)); };
+  if (field.unit && !(kind == Kind::date && digits.size() == 8 && has_meaning()))
+    return or_misfit(scalar.read_nanoseconds(nanoseconds_of(digits, *field.unit), out));
+  if (kind == Kind::decimal && !field.has_stored_units) return or_misfit(scalar.read(digits, out));
+  if (!scalar.is_floating() && !is_plain_number(digits, false)) digits = whole_part(field, digits);
+  or_misfit(scalar.read_stored(digits, out));
+  if ((kind != Kind::enumeration && kind != Kind::date) || has_meaning()) return;
+  doubts_.warn("meaning", field.column, [&] {
+    return fmt::format("{} in the column {} is stored, but is no {}", digits, field.column,
+                       kind == Kind::date ? "date" : "enumerator of its type");
+  });
+}
+
+std::string_view CellReader::whole_part(const Field& field, std::string_view digits) {
+  if (digits.find_first_of("eE") != digits.npos)
+    throw Misfit("has an exponent, so a spreadsheet may have rounded it. Save all its digits");
+  const std::string_view whole = digits.substr(0, digits.find('.')), fraction = digits.substr(whole.size());
+  if (fraction.find_first_not_of(".0") != fraction.npos) throw Misfit("must be a whole number");
+  const auto about = [&](std::string_view rest) {
+    return fmt::format("{} in the column {} is stored as the integer {}. {}", digits, field.column, whole, rest);
+  };
+  if (fraction.size() > 2)
+    doubts_.warn("cents", field.column,
+                 [&] { return about("If the field counts cents, declare it as model::Decimal<2>"); });
+  if (encoding::integer_of_text(whole).value_or(0) / exact_integer_end != 0)
+    doubts_.warn("rounded", field.column,
+                 [&] { return about("It may have been rounded; in pandas, use the type Int64"); });
+  return whole;
+}
+
+char CellReader::decimal_mark(Field& field, std::string_view digits) {
+  const std::size_t last = digits.find_last_of(".,");
+  if (field.decimal_mark != '\0' || last == digits.npos) return field.decimal_mark != '\0' ? field.decimal_mark : '.';
+  char mark = digits[last];
+  if (digits.find(mark) < last) {
+    mark = mark == '.' ? ',' : '.';
+  } else if (digits.size() == last + 4 && last >= 1 && last <= 3 && digits[0] != '0') {
+    const bool is_whole = !field.scalar.is_floating() && field.scalar.kind() != Kind::decimal;
+    if (is_whole || mark != '.' || !expects_point_) mark = first_mark_;
+    if (mark == '\0')
+      throw Misfit("may have a decimal mark or a separator of thousands. Add --decimal . or --decimal ,{}",
+                   may_be_postgres ? tools_with_escapes : "");
+    if (!is_whole && first_mark_ != '\0' && first_mark_ != digits[last]) {
+      doubts_.warn("mark", field.column, [&] {
+        return fmt::format(
+            "{0} in the column {1} is read as {2}, and another column has the decimal mark '{3}'. --decimal '{1}=.' or "
+            "'{1}=,' decides",
+            digits, field.column, mark == digits[last] ? "a fraction" : "thousands", first_mark_);
+      });
+    }
+  }
+  if (first_mark_ == '\0') first_mark_ = mark;
+  return field.decimal_mark = mark;
 }
 
 }  // namespace flotilla::detail::rows

@@ -1,53 +1,88 @@
-// Converts between the text of a cell and a value of a known type, as JSON has it.
+// Encodes the cells of a CSV, and the values of a JSON file, as values of known types.
 #pragma once
 
-#include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 
-#include "flotilla/row_files.hpp"
-#include "rows/misfit.hpp"
+#include "encoding/typed_value.hpp"
+#include "rows/doubts.hpp"
 
 namespace flotilla::detail::rows {
 
-inline const TypeTree& without_optional(const TypeTree& type) {
-  return type.kind == "optional" ? without_optional(type.parts[0]) : type;
-}
-inline bool is_textual(const TypeTree& type) {
-  return without_optional(type).kind == "text" || type.kind == "bytes";
-}
+using encoding::JsonView;
+using encoding::Scalar;
+using encoding::TypePlace;
 
+struct Cell {
+  /// `null` is a marker that the options name, and `json` is valid JSON.
+  enum class Form : std::uint8_t { bare, quoted, null, json };
+  std::string_view text;
+  Form form = Form::bare;
+};
+
+/// "First Name", "firstName" and "first_name" are the same. A leading underscore counts, because it marks a column of the key.
+std::string simple_name(std::string_view name);
 /// Whether a spreadsheet might run this text, or might after it has lost its leading apostrophes.
 bool needs_apostrophe(std::string_view text);
 /// Decodes a cell such as {"base64":"/w=="}.
 std::optional<Bytes> bytes_in_cell(std::string_view cell);
-/// `is_marked`: an empty text must differ from an empty cell.
-std::string cell_of_bytes(std::string_view bytes, bool is_marked);
-std::string cell_of(const TypeTree& type, const Json& value);
 
-/// Whether this is the number of a date that does not exist, or of a time beyond the year 9999, as a wrong unit gives it.
-bool is_odd_moment(const TypeTree& type, const Json& value);
-
-/// Remembers the decimal mark of a file.
 class CellReader {
  public:
-  /// With `expects_point`, 1.234 is a fraction unless the file has shown otherwise.
-  CellReader(const Reading& how, bool expects_point)
-      : decimal_(how.decimal[0]), dates_(how.dates), expects_point_(expects_point) {}
+  /// What the options, and the file so far, say about the values at one place of a type.
+  struct Field {
+    Scalar scalar;
+    std::string column;
+    char decimal_mark = '\0';
+    std::optional<unsigned> unit = {};  ///< a number counts 10^unit nanoseconds
+    bool has_stored_units = false;
+    bool is_hex = false;
+  };
 
-  /// Requires: the type is not textual. The text of a Misfit continues a sentence about the cell.
-  Json read(const TypeTree& type, std::string_view cell);
+  /// With `expects_point`, 1.234 is a fraction unless its column has shown otherwise.
+  CellReader(const Reading& how, Doubts& doubts, bool expects_point);
+
+  /// Valid for as long as this reader is.
+  Field& field_of(const TypeTree& type, std::string_view column);
+  /// Whether the cell stands for an empty optional.
+  bool is_nothing(const Field& field, const Cell& cell);
+  /// Requires: it does not.
+  void read(const TypePlace& place, Field& field, const Cell& cell, ValueWriter& out);
+  /// Returns the bytes of a text, which are valid until the next call.
+  std::string_view text_of(const Field& field, const Cell& cell);
+  /// Reads the whole key or row of a line such as an export has.
+  Bytes read_whole(const TypeTree& type, std::string_view name, JsonView value);
+
+  // About the present record of a CSV:
+  bool has_bare_cells = false;
+  bool may_be_postgres = false;
 
  private:
-  char decimal_mark(std::string_view digits, bool is_whole);
-  Json read_number(std::string_view text, bool is_whole);
-  Json read_moment(const TypeTree& type, std::string_view text) const;
-  std::string in_iso_order(std::string_view text) const;
+  void read_json(const TypePlace& place, std::string_view subject, JsonView value, ValueWriter& out);
+  bool read_spelling(const TypePlace& place, JsonView value, ValueWriter& out);
+  void read_named(const TypePlace& place, Field& field, const Cell& cell, ValueWriter& out);
+  void read_word(const TypePlace& place, Field& field, std::string_view text, ValueWriter& out);
+  void read_nested(const TypePlace& place, const Field& field, std::string_view text, ValueWriter& out);
+  void read_json_number(const Field& field, std::string_view digits, ValueWriter& out);
+  void read_number(const Field& field, std::string_view digits, ValueWriter& out);
+  void check_time_number(const Field& field, std::string_view digits);
+  std::string_view whole_part(const Field& field, std::string_view digits);
+  char decimal_mark(Field& field, std::string_view digits);
+  static bool is_null_word(const Field& field, std::string_view word);
 
-  char decimal_;
-  const std::string dates_;
+  const Reading& how_;
+  Doubts& doubts_;
   const bool expects_point_;
+  std::unordered_map<const TypeTree*, Field> fields_;
+  char first_mark_ = '\0';  ///< of any column
+  Bytes decoded_;
+  // About the value that is being read:
+  std::string_view column_;
+  unsigned texts_around_ = 0;
+  bool is_whole_ = false;
 };
 
 }  // namespace flotilla::detail::rows

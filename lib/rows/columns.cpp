@@ -1,10 +1,8 @@
 #include "rows/columns.hpp"
 
 #include <algorithm>
-#include <cmath>
 #include <set>
 
-#include "encoding/typed_value.hpp"
 #include "flotilla/value_text.hpp"
 
 namespace flotilla::detail::rows {
@@ -12,15 +10,6 @@ namespace {
 
 bool has_named_fields(const TypeTree& type) {
   return (type.kind == "struct" || type.kind == "named") && !type.parts.empty();
-}
-
-/// "First Name", "firstName" and "first_name" are the same. A leading underscore counts, because it marks a column of the key.
-std::string simple_name(std::string_view name) {
-  std::string simple = in_lowercase(name);
-  for (std::size_t at = 0; (at = simple.find("\u00a0", at)) != std::string::npos;) simple.replace(at, 2, "  ");
-  std::erase_if(
-      simple, [](char letter) { return letter == '_' || letter == '-' || static_cast<unsigned char>(letter) <= ' '; });
-  return name.starts_with('_') ? '_' + simple : simple;
 }
 
 template <class Items, class Name>
@@ -33,40 +22,18 @@ std::string listed(const Items& items, Name name) {
   return text;
 }
 
-void read_text_as(const TypeTree& type, std::string_view name, Json& value, CellReader& cells) {
-  // Programs write 5.0 into a column that also has gaps. Beyond this limit, such a number may have been rounded.
-  constexpr double exact_max = 0x1p53;
-  if (value.is_number_float() && without_optional(type).is_integer()) {
-    if (const auto number = value.get<double>(); std::abs(number) < exact_max && std::trunc(number) == number)
-      value = static_cast<std::int64_t>(number);
-  }
-  if (value.is_number_integer() && without_optional(type).kind == "bool") value = value.dump();
-  if (!value.is_string() || is_textual(type)) return;
-  try {
-    value = cells.read(type, value.get_ref<const std::string&>());
-  } catch (const Misfit& misfit) {
-    throw Misfit("{} in the column {} {}", shown(value.get_ref<const std::string&>()), name, misfit.what());
-  }
-}
-
-Bytes encoded(const TypeTree& type, std::string_view name, Json& value, CellReader& cells) {
-  read_text_as(type, name, value, cells);
-  for (const TypeTree& part : type.parts) {
-    if (const auto field = has_named_fields(type) ? value.find(part.field) : value.end(); field != value.end())
-      read_text_as(part, part.field, *field, cells);
-  }
-  auto bytes = encoding::encode_argument(type, value, {.subject = name});
-  if (!bytes) throw Misfit("{}", bytes.error().message());
-  return std::move(*bytes);
-}
-
 }  // namespace
 
-std::vector<Column> columns_of(const model::RecordedTable* table) {
+std::vector<Column> columns_of(const model::RecordedTable* table, const std::vector<std::string>& key_names) {
   static const TypeTree bytes{.kind = "bytes"};
   std::vector<Column> columns;
   for (const bool is_key : {true, false}) {
     const TypeTree& type = table == nullptr ? bytes : is_key ? table->key_type() : table->row_type();
+    if (is_key && key_names.size() > 1 && (table == nullptr || (type.kind == "tuple" && !type.parts.empty()))) {
+      for (std::size_t at = 0; at < (table == nullptr ? key_names.size() : type.parts.size()); ++at)
+        columns.push_back({fmt::format("key {}", at + 1), table == nullptr ? &bytes : &type.parts[at], true, true});
+      continue;
+    }
     if (!has_named_fields(type)) {
       columns.push_back({is_key ? "key" : "value", &type, is_key, false});
       continue;
@@ -85,7 +52,12 @@ const model::RecordedTable* find_recorded(const Reading& how, std::string_view t
 }
 
 Binding::Binding(const Reading& how, const model::RecordedTable* table, std::vector<std::string> names)
-    : how_(how), table_(table), names_(std::move(names)), columns_(columns_of(table)), is_ignored_(names_.size()) {
+    : how_(how),
+      table_(table),
+      names_(std::move(names)),
+      columns_(columns_of(table, how.key_columns)),
+      is_ignored_(names_.size()),
+      key_parts_(std::ranges::count(columns_, true, &Column::is_of_key)) {
   for (const std::string& name : names_) simple_names_.push_back(simple_name(name));
   for (const std::string& name : how.ignored_columns) {
     const std::size_t position = find(name) != absent ? find(name) : read_count(name).value_or(0) - 1;
@@ -98,8 +70,9 @@ Binding::Binding(const Reading& how, const model::RecordedTable* table, std::vec
   }
   // Beside other columns, one that is called "value" is only a part of the record.
   for (std::size_t at = 0; table == nullptr && how.value_column.empty() && at < names_.size(); ++at) {
-    if (!is_ignored(at) && !names_[at].empty() && at != positions_[0] && at != positions_[1]) positions_[1] = absent;
+    if (!is_ignored(at) && !names_[at].empty() && std::ranges::count(positions_, at) == 0) positions_.back() = absent;
   }
+  if (table == nullptr && how.has_whole_rows) positions_.back() = absent;
 }
 
 std::size_t Binding::find(std::string_view name) const {
@@ -113,9 +86,13 @@ std::size_t Binding::find(std::string_view name) const {
 }
 
 std::size_t Binding::find_key(std::size_t part) const {
+  if (how_.first_number) return absent;
   if (part < how_.key_columns.size()) return find(how_.key_columns[part]);
   const Column& column = columns_[part];
   std::size_t position = find(column.name);
+  // If the row has a field `key`, that column belongs to it.
+  if (position == absent && !column.is_field && std::ranges::count(columns_, "id", &Column::name) == 0)
+    position = find("id");
   if (position == absent) position = find(column.is_field ? column.type->field : "key");
   return position == absent && !column.is_field ? find("id") : position;
 }
@@ -130,16 +107,29 @@ bool Binding::is_ignored(std::size_t position) const {
 }
 
 std::optional<std::size_t> Binding::value_position() const {
-  return positions_[1] == absent ? std::nullopt : std::optional(positions_[1]);
+  return positions_.back() == absent ? std::nullopt : std::optional(positions_.back());
+}
+
+bool Binding::has_column(std::string_view name_or_number) const {
+  return std::ranges::count(simple_names_, simple_name(name_or_number)) > 0 ||
+         read_count(name_or_number).value_or(0) - 1 < names_.size();
+}
+
+void Binding::check_options() const {
+  const Scalar::Kind key = Scalar(*columns_[0].type).kind();
+  if (how_.first_number && (columns_[0].is_field || (key != Scalar::Kind::integer && key != Scalar::Kind::text)))
+    throw Misfit("--number-from needs a table whose keys are integers or texts");
+  if (how_.has_whole_rows && table_ != nullptr) throw Misfit("--whole-rows is only for a table without a schema");
+  if (!how_.key_columns.empty() && how_.key_columns.size() != key_parts_)
+    throw Misfit("--key-column must name {} for this table, not {}", key_parts_, how_.key_columns.size());
+  if (!how_.value_column.empty() && columns_.back().is_field)
+    throw Misfit("each field of this table has a column, so leave out --value-column");
 }
 
 void Binding::check(bool is_header) const {
-  const auto key_parts = std::ranges::count(columns_, true, &Column::is_of_key);
-  if (!how_.key_columns.empty() && std::ssize(how_.key_columns) != key_parts)
-    throw Misfit("--key-column must name {} for this table, not {}", key_parts, how_.key_columns.size());
-  if (!how_.value_column.empty() && columns_.back().is_field)
-    throw Misfit("each field of this table has a column, so leave out --value-column");
-  for (std::size_t at = 0; at < columns_.size(); ++at) {
+  check_options();
+  const std::size_t numbered = how_.first_number ? 1 : 0;
+  for (std::size_t at = numbered; at < columns_.size(); ++at) {
     const Column& column = columns_[at];
     const bool may_lack =
         table_ == nullptr ? how_.value_column.empty() : column.is_field && column.type->kind == "optional";
@@ -147,11 +137,12 @@ void Binding::check(bool is_header) const {
     const std::string& name = at < how_.key_columns.size()                    ? how_.key_columns[at]
                               : column.is_of_key || how_.value_column.empty() ? column.name
                                                                               : how_.value_column;
-    throw Misfit("the column {} is not among {}.{} --columns names those of a CSV without a header", shown(name),
-                 listed(names_, std::identity()),
-                 column.is_of_key  ? " --key-column chooses the key."
+    throw Misfit("the column {} is not among {}{}{}", shown(name), listed(names_, std::identity()),
+                 column.is_of_key  ? ". --key-column chooses the key, and --number-from 1 numbers the rows"
                  : column.is_field ? ""
-                                   : " --value-column chooses the value.");
+                                   : ". --value-column chooses the value",
+                 is_header ? ". --columns names those of a CSV without a header"
+                           : ". If the rows lie within a field, select it first, as with `jq .FIELD`");
   }
   std::set<std::string_view> seen;
   for (std::size_t at = 0; at < names_.size(); ++at) {
@@ -160,7 +151,7 @@ void Binding::check(bool is_header) const {
       throw Misfit("two columns are called {}. Add --ignore-column {}, or rename one", shown(names_[at]), at + 1);
     if (table_ == nullptr || !how_.value_column.empty() || std::ranges::count(positions_, at) > 0) continue;
     // While a column is missing, this one may be misspelled.
-    if (is_header && matches() == columns_.size()) {
+    if (is_header && matches() + numbered == columns_.size()) {
       how_.remark(fmt::format("The column {} is left out, because the table has no such field.", shown(names_[at])));
       continue;
     }
@@ -169,33 +160,73 @@ void Binding::check(bool is_header) const {
   }
 }
 
-void Binding::encode(const std::vector<Json>& values, bool are_cells, CellReader& cells, Row& row) const {
-  Json key;
-  Json value;
-  for (std::size_t at = 0; at < columns_.size(); ++at) {
-    const Column& column = columns_[at];
-    Json& whole = column.is_of_key ? key : value;
-    Json& part = column.is_field ? whole[column.type->field] : whole;
-    if (positions_[at] == absent) continue;
-    part = values[positions_[at]];
-    if (is_odd_moment(*column.type, part))
-      throw Misfit("{} in the column {} is no date or time in the unit of its type. Write a text of ISO 8601",
-                   part.dump(), column.name);
-    if (!are_cells || !is_textual(*column.type)) {
-      read_text_as(*column.type, names_[positions_[at]], part, cells);
-    } else if (auto bytes = bytes_in_cell(part.get_ref<const std::string&>())) {
-      part = std::move(*bytes);
-    } else if (column.type->kind == "optional" && part.get_ref<const std::string&>().empty()) {
-      part = nullptr;
-    }
+Bytes Binding::plain_key(std::uint64_t count, const std::function<Bytes(std::size_t)>& part_at) const {
+  if (how_.first_number) return std::to_string(*how_.first_number + count);
+  if (key_parts_ == 1) return part_at(positions_[0]);
+  Bytes key;
+  for (std::size_t at = 0; at + 1 < key_parts_; ++at) {
+    const Bytes part = part_at(positions_[at]);
+    if ((part + how_.key_separator).find(how_.key_separator) < part.size())
+      throw Misfit("{} is a part of the key, and contains its separator. Choose another with --key-separator",
+                   shown(part));
+    key.append(part).append(how_.key_separator);
   }
-  encode_pair(*table_, key, value, cells, row);
+  return key + part_at(positions_[key_parts_ - 1]);
 }
 
-void encode_pair(const model::RecordedTable& table, Json& key, Json& value, CellReader& cells, Row& row) {
-  row.key = encoded(table.key_type(), "key", key, cells);
-  row.value = table.tagged(encoded(table.row_type(), "value", value, cells));
-  if (Bytes text; table.has_text_rows() && decode_value(row.value, text)) row.value = std::move(text);
+void Binding::encode(std::uint64_t count, std::span<const Cell> cells, CellReader& reader, Row& row) {
+  for (std::size_t at = fields_.size(); at < columns_.size(); ++at)
+    fields_.push_back(
+        &reader.field_of(*columns_[at].type, positions_[at] == absent ? columns_[at].name : names_[positions_[at]]));
+  if (how_.first_number) {
+    ValueWriter out;
+    reader.read({table_->key_type()}, *fields_[0], {std::to_string(*how_.first_number + count)}, out);
+    row.key = out.take();
+  } else {
+    row.key = encode_whole(table_->key_type(), 0, cells, reader);
+  }
+  row.value = stored_row(*table_, encode_whole(table_->row_type(), key_parts_, cells, reader));
+}
+
+Bytes Binding::encode_whole(const TypeTree& type, std::size_t first, std::span<const Cell> cells,
+                            CellReader& reader) const {
+  const auto is_nothing = [&](std::size_t at) {
+    return positions_[at] == absent || reader.is_nothing(*fields_[at], cells[positions_[at]]);
+  };
+  ValueWriter out;
+  const auto add = [&](const TypePlace& place, std::size_t at) {
+    is_nothing(at) ? out.nothing() : reader.read(place, *fields_[at], cells[positions_[at]], out);
+  };
+  if (!columns_[first].is_field) return add({type}, first), out.take();
+  const std::string_view kind = type.kind;
+  std::size_t size = type.parts.size();
+  while (kind == "struct" && size > 0 && is_nothing(first + size - 1)) --size;
+  kind == "named" ? out.map(size) : out.list(size);
+  const TypesAround here{type, nullptr};
+  for (std::size_t at = 0; at < size; ++at) {
+    if (kind == "named") out.text(type.parts[at].field);
+    add({type.parts[at], &here, 1}, first + at);
+  }
+  return out.take();
+}
+
+Bytes stored_row(const model::RecordedTable& table, Bytes value) {
+  if (Bytes text; table.has_text_rows() && decode_value(value, text)) return text;
+  return table.tagged(std::move(value));
+}
+
+void check_column_options(const Reading& how, const std::vector<std::string>& names) {
+  const auto check = [&](std::string_view option, const std::vector<std::string>& items, bool have_values) {
+    for (const std::string& item : items) {
+      const std::string name = have_values ? item.substr(0, item.rfind('=')) : item;
+      if ((!have_values || name != item) && std::ranges::count(names, simple_name(name), simple_name) == 0)
+        throw Misfit("{} names {}, but there is no such column", option, shown(name));
+    }
+  };
+  check("--decimal", how.decimals, true);
+  check("--time-unit", how.time_units, true);
+  check("--hex", how.hex_columns, false);
+  check("--minor-units", how.minor_unit_columns, false);
 }
 
 }  // namespace flotilla::detail::rows

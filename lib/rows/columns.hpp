@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,8 +19,8 @@ struct Column {
   bool is_of_key;
   bool is_field;
 };
-/// `table` is nullptr for a plain one. It must outlive the result.
-std::vector<Column> columns_of(const model::RecordedTable* table);
+/// `table` is nullptr for a plain one. It must outlive the result. Several `key_names` split a key that has no named fields.
+std::vector<Column> columns_of(const model::RecordedTable* table, const std::vector<std::string>& key_names = {});
 const model::RecordedTable* find_recorded(const Reading& how, std::string_view table);
 
 /// Finds the columns of a table among the names that a file has.
@@ -34,18 +35,24 @@ class Binding {
   void check(bool is_header) const;
   bool is_ignored(std::size_t position) const;
 
+  /// Whether an item of --ignore-column stands for one of the names.
+  bool has_column(std::string_view name_or_number) const;
+
   // For a plain table:
-  std::size_t key_position() const { return positions_[0]; }
+  /// `part_at` returns the bytes at a position. `count` is that of the rows before.
+  Bytes plain_key(std::uint64_t count, const std::function<Bytes(std::size_t)>& part_at) const;
   /// nullopt: the value is the whole record as JSON.
   std::optional<std::size_t> value_position() const;
 
-  /// For a recorded table. `values` has one for each name. With `are_cells`, an empty text stands for nothing.
-  void encode(const std::vector<Json>& values, bool are_cells, CellReader& cells, Row& row) const;
+  /// For a recorded table. `cells` has one for each name, and `reader` is always the same.
+  void encode(std::uint64_t count, std::span<const Cell> cells, CellReader& reader, Row& row);
 
  private:
   static constexpr std::size_t absent = SIZE_MAX;
   std::size_t find(std::string_view name) const;
   std::size_t find_key(std::size_t part) const;
+  void check_options() const;
+  Bytes encode_whole(const TypeTree& type, std::size_t first, std::span<const Cell> cells, CellReader& reader) const;
 
   const Reading& how_;
   const model::RecordedTable* table_;
@@ -54,9 +61,13 @@ class Binding {
   std::vector<Column> columns_;
   std::vector<std::size_t> positions_;  ///< of the name for each column
   std::vector<bool> is_ignored_;
+  std::size_t key_parts_;
+  std::vector<CellReader::Field*> fields_;  ///< for each column, once a row was encoded
 };
 
-/// Texts may stand for the key, the row or their fields, as in cells.
-void encode_pair(const model::RecordedTable& table, Json& key, Json& value, CellReader& cells, Row& row);
+/// Returns an encoded row as the table stores it.
+Bytes stored_row(const model::RecordedTable& table, Bytes value);
+/// Throws if an option for single columns names one that is not among these.
+void check_column_options(const Reading& how, const std::vector<std::string>& names);
 
 }  // namespace flotilla::detail::rows

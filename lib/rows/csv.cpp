@@ -1,46 +1,51 @@
-// Reads CSV (RFC 4180) as spreadsheets save it. The names of the table's columns show which line is the header, and so the delimiter.
+// Reads CSV (RFC 4180) as spreadsheets and databases save it. The names of the table's columns show which line is the header, and so the delimiter.
 #include <algorithm>
+#include <deque>
 
 #include "encoding/text.hpp"
 #include "flotilla/value_text.hpp"
 #include "rows/columns.hpp"
+#include "rows/literals.hpp"
 #include "rows/text_input.hpp"
 
 namespace flotilla::detail::rows {
 namespace {
 
-using Cells = std::vector<std::string>;
+using Cells = std::vector<Cell>;
+/// Keeps the texts of the cells that differ from their place in the file.
+using CellTexts = std::deque<std::string>;
 
 struct Dialect {
   char delimiter = ',';
   bool is_padded = false;  ///< spaces around a cell are no part of it
   bool has_quotes = true;
+  bool has_escapes = false;
 };
 
 /// Splits the first record of a text.
 class CsvRecord {
  public:
-  CsvRecord(std::string_view text, Dialect dialect) : text_(text), dialect_(dialect) {}
+  CsvRecord(std::string_view text, Dialect dialect, CellTexts& texts) : text_(text), dialect_(dialect), texts_(texts) {}
 
   /// Returns its size with the end of its line. If that is the size of the text, more of it may follow.
   std::size_t split(Cells& cells) {
     constexpr std::size_t cells_max = 16'384;
     cells.clear();
+    if (!texts_.empty()) texts_.clear();
     if (text_.starts_with(byte_order_mark)) at_ = byte_order_mark.size();  // files were joined
     do {
       if (cells.size() == cells_max) throw Misfit("this row has more than {} cells, which is the limit", cells_max);
       skip_padding();
-      dialect_.has_quotes&& take('"') ? read_quoted(cells.emplace_back()) : read_bare(cells.emplace_back());
+      cells.push_back(dialect_.has_quotes && take('"') ? Cell{read_quoted(), Cell::Form::quoted} : Cell{read_bare()});
     } while (take(dialect_.delimiter));
     if (!ends_cell())
-      throw Misfit("text follows the closing quote of cell {}. Write a quote within quotes twice, or add --quotes no",
-                   cells.size());
+      throw Misfit("text follows the closing quote of cell {}. Write a quote within quotes twice, or add --quotes no{}",
+                   cells.size(), dialect_.delimiter == '\t' ? tools_with_escapes : "");
     take('\r');
     take('\n');
     return at_;
   }
   bool is_within_quotes() const { return is_within_quotes_; }
-  bool has_quoted_cell() const { return has_quoted_cell_; }
 
  private:
   bool take(char wanted) { return at_ < text_.size() && text_[at_] == wanted && (++at_, true); }
@@ -51,36 +56,67 @@ class CsvRecord {
     while (dialect_.is_padded && take(' ')) {
     }
   }
-  void read_bare(std::string& cell) {
+  std::string_view read_bare() {
     const std::size_t begin = at_;
-    while (!ends_cell()) ++at_;
-    if (at_ > record_bytes_max) return;  // the input refuses it
-    cell = dialect_.is_padded ? trimmed(text_.substr(begin, at_ - begin)) : text_.substr(begin, at_ - begin);
+    while (!ends_cell()) at_ += dialect_.has_escapes && text_[at_] == '\\' && at_ + 1 < text_.size() ? 2 : 1;
+    return dialect_.is_padded ? trimmed(text_.substr(begin, at_ - begin)) : text_.substr(begin, at_ - begin);
   }
-  void read_quoted(std::string& cell) {
-    has_quoted_cell_ = true;
-    for (std::size_t end = 0; (end = text_.find('"', at_)) != std::string_view::npos; cell += '"') {
-      cell += text_.substr(at_, end - at_);
+  std::string_view read_quoted() {
+    std::string* joined = nullptr;
+    for (std::size_t end = 0; (end = text_.find('"', at_)) != std::string_view::npos;) {
+      const std::string_view piece = text_.substr(at_, end - at_);
       at_ = end + 1;
-      if (take('"')) continue;
+      if (take('"')) {
+        if (joined == nullptr) joined = &texts_.emplace_back();
+        joined->append(piece) += '"';
+        continue;
+      }
       while (!ends_cell() && take(' ')) {
       }
-      return;
+      return joined == nullptr ? piece : std::string_view(joined->append(piece));
     }
     at_ = text_.size();
     is_within_quotes_ = true;
+    return {};
   }
 
   const std::string_view text_;
   const Dialect dialect_;
+  CellTexts& texts_;
   std::size_t at_ = 0;
   bool is_within_quotes_ = false;
-  bool has_quoted_cell_ = false;
 };
 
-std::size_t filled(const Cells& cells) {
-  return static_cast<std::size_t>(
-      std::ranges::count_if(cells, [](const std::string& cell) { return !trimmed(cell).empty() && cell != "\x1a"; }));
+bool is_filled(const Cell& cell) {
+  return !cell.text.empty() && (cell.text[0] > ' ' || (!trimmed(cell.text).empty() && cell.text != "\x1a"));
+}
+
+std::vector<std::string> names_in(const Cells& cells) {
+  std::vector<std::string> names;
+  for (const Cell& cell : cells) names.emplace_back(trimmed(cell.text));
+  return names;
+}
+
+/// Whether this begins with the header of an export as plain-csv.
+bool is_plain_export(std::string_view text, const Reading& how) {
+  const model::RecordedTable* const table = find_recorded(how, how.table);
+  const std::string first = fmt::format(R"("{}",)", columns_of(table).front().name);
+  return encoding::take_prefix(text, first) && text.find('\n') < text.find_first_of("\"\r");
+}
+
+/// Adds the options that a format stands for.
+Reading with_format(Reading how, std::string_view beginning) {
+  if (!how.format && how.columns.empty() && is_plain_export(beginning, how)) how.format = Format::plain_csv;
+  if (how.format == Format::postgres) {
+    if (how.delimiter.empty()) how.delimiter = "\t";
+    how.has_escapes = how.has_escapes.value_or(true);
+  }
+  if (how.format == Format::postgres || how.format == Format::plain_csv) {
+    how.nulls.emplace_back(how.format == Format::postgres ? "\\N" : "");
+  }
+  if (how.has_escapes == true || how.format == Format::plain_csv) how.decimals.insert(how.decimals.begin(), ".");
+  if (how.has_escapes == true) how.has_quotes = how.has_quotes.value_or(false);
+  return how;
 }
 
 struct Header {
@@ -93,53 +129,84 @@ struct Header {
 
 class CsvReader {
  public:
-  CsvReader(TextInput& in, const Reading& how) : in_(in), how_(how), table_(find_recorded(how, how.table)) {}
+  CsvReader(TextInput& in, const Reading& how)
+      : in_(in), how_(how), table_(find_recorded(how, how.table)), doubts_(in, how) {}
 
   void read(const Take& take) {
-    const Binding binding(how_, table_, read_header());
-    binding.check(true);
-    for (const std::string& name : how_.ignored_columns) check_ignored(binding, name);
-    if (table_ == nullptr && !binding.value_position())
-      how_.remark("The table has no schema, so each value is a JSON object with the texts of the row's cells.");
+    Binding binding(how_, table_, read_header());
+    check_header(binding);
     if (how_.columns.empty()) in_.consume(size_);
-    CellReader reader(how_, dialect_.delimiter == ',');
-    for (; skip_comments(), next(); in_.consume(size_)) {
-      if (filled(cells_) == 0 || repeats_header()) continue;
+    doubts_.is_from_tool = !how_.columns.empty() && !how_.format;  // those programs write no header by default
+    CellReader reader(how_, doubts_, dialect_.delimiter == ',');
+    reader.may_be_postgres =
+        dialect_.delimiter == '\t' && !how_.columns.empty() && !how_.format && how_.has_escapes != false;
+    for (std::uint64_t count = 0; skip_comments(), next(); in_.consume(size_)) {
+      if (is_no_row()) continue;
       check_width(binding);
       if (how_.is_pipe && in_.rest().find_first_of("\r\n", size_ - 1) == std::string_view::npos)
         how_.remark(fmt::format(
             "Line {} has no end. If the input was cut off there, import all of it again with --replace.", in_.line()));
-      remove_apostrophes();
+      reader.has_bare_cells = std::ranges::count(cells_, Cell::Form::bare, &Cell::form) > 0;
+      for (Cell& cell : cells_) interpret(cell);
       Row row{.line = in_.line(), .table = how_.table};
-      table_ == nullptr ? fill_plain(binding, row) : binding.encode({cells_.begin(), cells_.end()}, true, reader, row);
+      table_ == nullptr ? fill_plain(count++, binding, reader, row) : binding.encode(count++, cells_, reader, row);
       or_stop(take(std::move(row)));
     }
   }
 
  private:
+  const char* advice_for_tabs() const { return dialect_.delimiter == '\t' ? tools_with_escapes : ""; }
+
   bool next() {
-    while (true) {
-      CsvRecord record(in_.rest(), dialect_);
+    for (bool may_go_on = true;; may_go_on = in_.more()) {
+      CsvRecord record(in_.rest(), dialect_, texts_);
       size_ = record.split(cells_);
-      if (size_ == in_.rest().size() && in_.more()) continue;
+      if (size_ == in_.rest().size() && may_go_on) continue;
       if (record.is_within_quotes())
-        throw Misfit("the quote of cell {} is never closed. If it is a part of the text, add --quotes no",
-                     cells_.size());
+        throw Misfit("the quote of cell {} is never closed. If it is a part of the text, add --quotes no{}",
+                     cells_.size(), advice_for_tabs());
       in_.check_text(size_);
-      if (record.has_quoted_cell() && dialect_.delimiter == '\t' && !how_.has_quotes) check_quotes();
+      if ((dialect_.delimiter == '\t' || dialect_.delimiter == '|') && !how_.has_quotes &&
+          how_.format != Format::plain_csv)
+        check_quotes();
       return size_ > 0;
     }
   }
 
-  /// Spreadsheets put quotes around the cells between tabs, but databases do not.
+  /// Spreadsheets put quotes around the cells between tabs or bars, but databases do not.
   void check_quotes() {
-    const auto hides_rows = [](std::string_view cell) {
-      return cell.find('\t') != cell.npos && cell.find_first_of("\r\n") != cell.npos;
-    };
-    if (std::ranges::any_of(cells_, hides_rows))
-      throw Misfit("these quotes may enclose one cell, or be text in several rows. Add --quotes yes or --quotes no");
-    if (!std::exchange(has_met_quotes_, true))
-      how_.remark(fmt::format("Quotes around cells, as in line {}, are removed. --quotes no keeps them.", in_.line()));
+    for (const auto& [text, form] : cells_) {
+      if (form != Cell::Form::quoted) continue;
+      const bool has_delimiter = text.find(dialect_.delimiter) != text.npos;
+      if (has_delimiter && text.find_first_of("\r\n") != text.npos)
+        throw Misfit("these quotes may enclose one cell, or be text in several rows. Add --quotes yes or --quotes no{}",
+                     advice_for_tabs());
+      const auto sentence = [this] {
+        return fmt::format(
+            "the quotes around a cell count as no part of it, which --quotes yes confirms. To keep them, add --quotes "
+            "no{}",
+            dialect_.delimiter == '\t' ? tools_with_escapes : "");
+      };
+      const bool needs_them = has_delimiter || text.find_first_of("\"\r\n") != text.npos;
+      needs_them ? doubts_.warn("enclosed", {}, sentence) : doubts_.raise("enclosed", {}, sentence);
+    }
+  }
+
+  void interpret(Cell& cell) {
+    const bool is_bare = cell.form == Cell::Form::bare;
+    if (is_bare && (std::ranges::count(how_.nulls, cell.text) > 0 || (dialect_.has_escapes && cell.text == "\\N"))) {
+      cell.form = Cell::Form::null;
+    } else if (dialect_.has_escapes) {
+      if (cell.text.find('\\') != std::string_view::npos) cell.text = texts_.emplace_back(without_escapes(cell.text));
+    } else if (dialect_.delimiter == '\t' && is_bare && !how_.has_escapes && looks_escaped(cell.text)) {
+      doubts_.raise("escapes", {}, [&] {
+        return fmt::format(
+            "the backslashes in {} count as text, which --escapes no confirms. For PostgreSQL's COPY, add --format "
+            "postgres; for jq's @tsv, add --escapes yes",
+            shown(cell.text));
+      });
+    }
+    if (cell.text.starts_with('\'') && needs_apostrophe(cell.text)) remove_apostrophe(cell);
   }
 
   void skip_comments() {
@@ -156,13 +223,19 @@ class CsvReader {
     std::string_view text = in_.rest();
     for (int line = 0; line < lines_max && !text.empty(); ++line) {
       std::size_t size = std::min(text.find_first_of("\r\n"), text.size() - 1) + 1;
+      const std::string_view first_line = text.substr(0, size);
       try {
-        size = CsvRecord(text, {delimiter, delimiter != ' ', dialect_.has_quotes}).split(cells_);
+        size = CsvRecord(text, {delimiter, delimiter != ' ', dialect_.has_quotes, dialect_.has_escapes}, texts_)
+                   .split(cells_);
       } catch (const Misfit&) {  // a title, or the wrong delimiter
-        cells_.assign(1, "?");
+        cells_.assign(1, {"?"});
       }
-      const std::size_t width = filled(cells_);
-      const std::size_t matches = how_.columns.empty()                   ? Binding(how_, table_, cells_).matches()
+      if (!how_.columns.empty() && cells_.size() != how_.columns.size() &&
+          std::ranges::count(first_line, delimiter) + 1 == std::ssize(how_.columns) &&
+          (delimiter == '\t' || delimiter == '|'))
+        cells_.assign(how_.columns.size(), {"?"});  // its quotes may be text
+      const auto width = static_cast<std::size_t>(std::ranges::count_if(cells_, is_filled));
+      const std::size_t matches = how_.columns.empty() ? Binding(how_, table_, names_in(cells_)).matches()
                                   : cells_.size() == how_.columns.size() ? 1
                                                                          : 0;
       if (width > 0 && (best.width == 0 || matches > best.matches))
@@ -174,7 +247,7 @@ class CsvReader {
     return best;
   }
 
-  Cells read_header() {
+  std::vector<std::string> read_header() {
     if (!how_.columns.empty()) skip_comments();
     std::vector<Header> found;
     for (const char delimiter : how_.delimiter.empty() ? std::string(",;\t|") : how_.delimiter)
@@ -182,7 +255,7 @@ class CsvReader {
     const auto rank = [](const Header& one) { return std::tuple(one.matches, SIZE_MAX - one.offset, one.width); };
     const Header header = std::ranges::max(found, {}, rank);
     const std::string title(trimmed(in_.rest().substr(0, header.offset)));
-    in_.consume(header.offset);
+    if (how_.columns.empty()) in_.consume(header.offset);
     if (header.width > 1 && header.matches > 0 && std::ranges::count(found, rank(header), rank) > 1)
       throw Misfit("several delimiters fit this line. Choose one with --delimiter");
     if (header.follows_row)
@@ -190,27 +263,30 @@ class CsvReader {
           "this may be the header, but a line above is as wide. Add --skip-lines {}; or --key-column if the header is "
           "above; or --columns if there is none",
           in_.line() - 1);
-    if (!title.empty()) how_.remark(fmt::format("What stands above line {} is left out: {}", in_.line(), shown(title)));
+    if (!title.empty() && how_.columns.empty())
+      how_.remark(fmt::format("What stands above line {} is left out: {}", in_.line(), shown(title)));
     dialect_.delimiter = header.delimiter;
     if (!how_.columns.empty()) return how_.columns;
     next();
-    dialect_.is_padded =
-        cells_.size() > 1 &&
-        std::all_of(cells_.begin() + 1, cells_.end(), [](const std::string& cell) { return cell.starts_with(' '); });
+    dialect_.is_padded = cells_.size() > 1 && std::all_of(cells_.begin() + 1, cells_.end(),
+                                                          [](const Cell& cell) { return cell.text.starts_with(' '); });
     next();
     header_text_ = record_text();
-    for (std::string& name : cells_) name = std::string(trimmed(name));
-    return cells_;
+    return names_in(cells_);
   }
 
-  /// A misspelled name would store the column that was to stay out.
-  void check_ignored(const Binding& binding, const std::string& name) const {
-    const Reading only{.ignored_columns = {name}};
-    const Binding trial(only, nullptr, binding.names());
-    for (std::size_t at = 0; at < trial.names().size(); ++at) {
-      if (trial.is_ignored(at)) return;
+  void check_header(const Binding& binding) {
+    binding.check(true);
+    width_ = binding.names().size();
+    check_column_options(how_, binding.names());
+    for (const std::string& name : how_.ignored_columns) {
+      if (!binding.has_column(name))
+        throw Misfit("--ignore-column names {}, but the file has no such column", shown(name));
     }
-    throw Misfit("--ignore-column names {}, but the file has no such column", shown(name));
+    if (table_ != nullptr) return;
+    plain_types_.assign(binding.names().size(), {.kind = "bytes"});
+    if (!binding.value_position())
+      how_.remark("The table has no schema, so each value is a JSON object with the texts of the row's cells.");
   }
 
   std::string_view record_text() const {
@@ -219,53 +295,59 @@ class CsvReader {
   }
 
   /// An export quotes its texts but not its header, so none of its rows is left out.
-  bool repeats_header() const {
-    if (record_text() != header_text_) return false;
+  bool is_no_row() const {
+    const bool is_exact = how_.format == Format::postgres || how_.format == Format::plain_csv;
+    if (how_.format == Format::postgres && cells_.size() == 1 && cells_[0].text == "\\.") return true;
+    if ((!is_exact || (cells_.size() == 1 && width_ > 1)) && std::ranges::none_of(cells_, is_filled)) return true;
+    if (header_text_.empty() || record_text() != header_text_) return false;
     how_.remark(fmt::format("Line {} repeats the header, and is left out.", in_.line()));
     return true;
   }
 
   void check_width(const Binding& binding) {
-    const Cells& names = binding.names();
+    const std::vector<std::string>& names = binding.names();
     for (std::size_t at = 0; at < std::max(names.size(), cells_.size()); ++at) {
       const bool has_name = at < names.size() && !names[at].empty();
       if (has_name ? at < cells_.size() || how_.has_short_rows
-                   : at >= cells_.size() || trimmed(cells_[at]).empty() || binding.is_ignored(at))
+                   : at >= cells_.size() || trimmed(cells_[at].text).empty() || binding.is_ignored(at))
         continue;
       if (!has_name && at < names.size())
         throw Misfit("column {0} has no name, but holds {1}. To leave it out, add --ignore-column {0}", at + 1,
-                     shown(cells_[at]));
+                     shown(cells_[at].text));
       throw Misfit("this row has {} cells, and the header has {}. {}", cells_.size(), names.size(),
-                   has_name ? "If the others are empty, add --short-rows. --comment leaves out notes"
-                            : "A cell that holds the delimiter needs quotes");
+                   dialect_.delimiter == '|'
+                       ? "sqlite3 needs -csv for texts with bars or line breaks. --short-rows allows fewer cells"
+                   : has_name ? "If the others are empty, add --short-rows. --comment leaves out notes"
+                              : "A cell that holds the delimiter needs quotes");
     }
     cells_.resize(names.size());
   }
 
-  void remove_apostrophes() {
+  void remove_apostrophe(Cell& cell) {
     const bool removes = how_.format ? how_.format == Format::csv : in_.had_byte_order_mark();
-    for (std::string& cell : cells_) {
-      if (!cell.starts_with('\'') || !needs_apostrophe(cell)) continue;
-      if (!how_.format && !std::exchange(has_met_apostrophe_, true)) {
-        how_.remark(
-            fmt::format("Apostrophes before formulas, as in line {}, are {}.", in_.line(),
-                        removes ? "removed. --format exact-csv keeps them" : "kept. --format csv removes them"));
-      }
-      if (removes) cell.erase(0, 1);
+    if (!how_.format && !std::exchange(has_met_apostrophe_, true)) {
+      how_.remark(fmt::format("Apostrophes before formulas, as in line {}, are {}.", in_.line(),
+                              removes ? "removed. --format exact-csv keeps them" : "kept. --format csv removes them"));
     }
+    if (removes) cell.text.remove_prefix(1);
   }
 
-  void fill_plain(const Binding& binding, Row& row) {
-    const std::string& key = cells_[binding.key_position()];
-    row.key = bytes_in_cell(key).value_or(key);
-    if (const auto position = binding.value_position())
-      return void(row.value = bytes_in_cell(cells_[*position]).value_or(std::move(cells_[*position])));
+  void fill_plain(std::uint64_t count, const Binding& binding, CellReader& reader, Row& row) {
+    const auto bytes_at = [&](std::size_t at) {
+      return Bytes(reader.text_of(reader.field_of(plain_types_[at], binding.names()[at]), cells_[at]));
+    };
+    row.key = binding.plain_key(count, std::ref(bytes_at));
+    if (const auto position = binding.value_position()) return void(row.value = bytes_at(*position));
+    row.value = "{";
     for (std::size_t at = 0; at < cells_.size(); ++at) {
       if (binding.is_ignored(at) || binding.names()[at].empty()) continue;
-      row.value.append(row.value.empty() ? "{" : ",")
+      const Cell& cell = cells_[at];
+      row.value.append(row.value.size() == 1 ? "" : ",")
           .append(encoding::json(binding.names()[at]))
           .append(":")
-          .append(encoding::json(cells_[at]));
+          .append(cell.form == Cell::Form::null ? "null"
+                  : cell.text.starts_with('{')  ? encoding::json(cell.text)
+                                                : encoding::json(bytes_at(at)));
     }
     row.value += '}';
   }
@@ -273,12 +355,15 @@ class CsvReader {
   TextInput& in_;
   const Reading& how_;
   const model::RecordedTable* const table_;
-  Dialect dialect_{.has_quotes = how_.has_quotes.value_or(true)};
-  bool has_met_quotes_ = false;
+  Dialect dialect_{.has_quotes = how_.has_quotes.value_or(true), .has_escapes = how_.has_escapes.value_or(false)};
+  Doubts doubts_;
+  std::vector<TypeTree> plain_types_;  ///< for each column of a plain table
+  std::size_t width_ = 0;
   std::string header_text_;
   bool has_met_apostrophe_ = false;
   // Of the record with which the rest of the input begins:
   Cells cells_;
+  CellTexts texts_;
   std::size_t size_ = 0;
 };
 
@@ -286,7 +371,7 @@ class CsvReader {
 
 void read_csv(TextInput& in, const Reading& how, const Take& take) {
   if (how.table.empty()) throw Misfit("a CSV does not name its table. Write: import TABLE FILE");
-  CsvReader(in, how).read(take);
+  CsvReader(in, with_format(how, in.rest())).read(take);
 }
 
 }  // namespace flotilla::detail::rows

@@ -69,15 +69,29 @@ Bytes bytes_of(std::string_view raw) {
 class JsonReader {
  public:
   JsonReader(TextInput& in, const Reading& how)
-      : in_(in), how_(how), cells_(how, true), table_(find_recorded(how, how.table)) {}
+      : in_(in),
+        how_(how),
+        doubts_(in, how),
+        cells_(how, doubts_, true),
+        table_(find_recorded(how, how.table)),
+        unseen_(how.ignored_columns) {
+    // pandas writes its records as one line without spaces.
+    doubts_.is_from_tool = in.rest().starts_with(R"([{")") && trimmed(in.rest()).find('\n') == std::string_view::npos &&
+                           in.rest().find(R"(":)") != in.rest().find(R"(": )");
+  }
 
   void read(const Take& take) {
-    for (std::size_t size = 0; find_object(); in_.consume(size)) {
+    for (std::size_t size = 0; find_object(); in_.consume(size), ++count_) {
       size = object_size();
       in_.check_text(size);
-      or_stop(take(row_of(in_.rest().substr(0, size))));
+      Row row = row_of(in_.rest().substr(0, size));
+      if (std::ranges::count(how_.skipped_tables, row.table) == 0) or_stop(take(std::move(row)));
     }
     if (is_in_array_) throw Misfit("the file ends within its array, so it may be cut off");
+    for (const std::string& name : unseen_)
+      how_.remark(fmt::format(
+          "Warning: --ignore-column names {}, but no row has it. If it is misspelled, that column was not left out.",
+          shown(name)));
   }
 
  private:
@@ -105,7 +119,8 @@ class JsonReader {
   }
 
   bool chooses_columns() const {
-    return !how_.key_columns.empty() || !how_.value_column.empty() || !how_.ignored_columns.empty();
+    return !how_.key_columns.empty() || !how_.value_column.empty() || !how_.ignored_columns.empty() ||
+           how_.first_number || how_.has_whole_rows || has_whole_rows_ == true;
   }
 
   /// Most lines of a plain table's export need no parser.
@@ -118,69 +133,119 @@ class JsonReader {
   Row row_of(std::string_view text) {
     Row row{.line = in_.line(), .table = how_.table};
     if (is_literal_pair(text)) return fill_plain(fields_[0].value, fields_[1].value, row), row;
-    encoding::Document document =
-        or_stop(encoding::Document::from_json(text, encoding::arguments_depth_max, in_.line()));
-    if (document.repeats_field()) throw Misfit("an object has the same field twice");
-    Json& object = document.root();
-    const bool is_pair =
-        !chooses_columns() && object.contains("key") && object.contains("value") &&
-        object.size() == 2 + object.count("table") + object.count("duplicates") + object.count("typed");
-    if (row.table.empty() && !(is_pair && object.contains("table")))
+    or_stop(JsonView::parse(text, in_.line()));
+    names_.clear();
+    for (const RawField& field : fields_) names_.push_back(bytes_of(field.name));
+    if (count_ == 0) check_first();
+    const auto has = [this](std::string_view name) { return raw_field(name).empty() ? 0U : 1U; };
+    const bool is_pair = !chooses_columns() && has("key") + has("value") == 2 &&
+                         names_.size() == 2 + has("table") + has("duplicates") + has("typed");
+    if (row.table.empty() && !(is_pair && has("table") == 1))
       throw Misfit("this row does not name its table. Write: import TABLE FILE");
-    is_pair ? read_pair(object, row) : read_record(object, row);
+    if (is_pair && has("table") == 1) row.table = bytes_of(raw_field("table"));
+    const model::RecordedTable* const table = find_recorded(how_, row.table);
+    if (table == nullptr &&
+        or_stop(encoding::Document::from_json(text, encoding::arguments_depth_max, in_.line())).repeats_field())
+      throw Misfit("an object has the same field twice");
+    is_pair ? read_pair(table, row) : read_record(row);
     return row;
   }
 
-  std::string_view raw_field(std::string_view name) const {
-    return std::ranges::find(fields_, name, [](const RawField& field) { return bytes_of(field.name); })->value;
+  void check_first() const {
+    std::vector<std::string> columns = names_;
+    for (const model::RecordedTable& table : how_.recorded) {
+      if (!how_.table.empty() && &table != table_) continue;
+      for (const Column& column : columns_of(&table)) columns.push_back(column.name);
+    }
+    check_column_options(how_, columns);
+    // By default, pandas writes an object for each column, whose names are the labels of the rows.
+    const auto label_of = [](const RawField& field) {
+      return field.value.starts_with('{') ? JsonView(field.value)[0].raw() : "null";
+    };
+    const std::string_view label = fields_.size() < 2 ? "null" : label_of(fields_[0]);
+    const bool is_label =
+        label.find_first_of("-0123456789") == 1 || (table_ == nullptr && label != "null" && label != R"("base64")");
+    if (is_label && !is_in_array_ && std::ranges::count(fields_, label, label_of) == std::ssize(fields_))
+      throw Misfit(
+          R"(this object holds columns, not a row. In pandas, use to_json(orient="records"). If it is a row, put it into an array)");
   }
 
-  static void fill_plain(std::string_view key, std::string_view value, Row& row) {
-    if (key == "null") throw Misfit("the key is null");
-    row.key = bytes_of(key);
+  /// Empty if there is none.
+  std::string_view raw_field(std::string_view name) const {
+    const auto found = std::ranges::find(names_, name);
+    return found == names_.end() ? std::string_view() : fields_[found - names_.begin()].value;
+  }
+
+  Bytes plain_key(std::string_view raw) {
+    if (raw == "null") throw Misfit("the key is null");
+    if (raw.starts_with('{') && !JsonView(raw).bytes())
+      doubts_.warn("object", {}, [&] {
+        return fmt::format("the key {} is an object, and is stored as this text. --key-column chooses another",
+                           shown(raw));
+      });
+    return bytes_of(raw);
+  }
+
+  void fill_plain(std::string_view key, std::string_view value, Row& row) {
+    has_whole_rows_ = false;
+    row.key = plain_key(key);
     row.value = bytes_of(value);
   }
 
-  void read_pair(Json& object, Row& row) {
-    if (object.contains("table")) row.table = bytes_of(raw_field("table"));
+  void read_pair(const model::RecordedTable* table, Row& row) {
     if (!how_.table.empty() && row.table != how_.table)
       throw Misfit("this row belongs to the table {}. To import all tables, write: import FILE", shown(row.table));
-    row.has_duplicates = object.contains("duplicates") && object["duplicates"] == true;
-    const model::RecordedTable* const table = find_recorded(how_, row.table);
-    if (table != nullptr) return encode_pair(*table, object["key"], object["value"], cells_, row);
-    if (object.contains("typed"))
+    row.has_duplicates = raw_field("duplicates") == "true";
+    if (std::ranges::count(how_.skipped_tables, row.table) > 0) return;
+    if (table != nullptr) {
+      row.key = cells_.read_whole(table->key_type(), "key", JsonView(raw_field("key")));
+      row.value = stored_row(*table, cells_.read_whole(table->row_type(), "value", JsonView(raw_field("value"))));
+      return;
+    }
+    if (!raw_field("typed").empty())
       throw Misfit(
-          "this row comes from a declared table, but {} has no stored schema here. Run `flotilla migrate` first",
+          "this row comes from a declared table, but {} has no stored schema here. Run `flotilla migrate` first, or "
+          "leave it out with --skip-table",
           shown(row.table));
     fill_plain(raw_field("key"), raw_field("value"), row);
   }
 
-  void read_record(Json& object, Row& row) {
-    std::vector<std::string> names;
-    for (const RawField& field : fields_) names.push_back(bytes_of(field.name));
-    if (!binding_ || binding_->names() != names) {
-      binding_ = std::make_unique<Binding>(how_, table_, names);
+  void read_record(Row& row) {
+    if (!binding_ || binding_->names() != names_) {
+      binding_ = std::make_unique<Binding>(how_, table_, names_);
       binding_->check(false);
+      std::erase_if(unseen_, [this](const std::string& name) { return binding_->has_column(name); });
     }
     if (table_ != nullptr) {
-      std::vector<Json> values;
-      for (const std::string& name : names) values.push_back(std::move(object[name]));
-      return binding_->encode(values, false, cells_, row);
+      std::vector<Cell> cells;
+      for (const RawField& field : fields_) cells.push_back({field.value, Cell::Form::json});
+      return binding_->encode(count_, cells, cells_, row);
     }
-    const auto position = binding_->value_position();
-    std::string record;
+    const auto position = has_whole_rows_ == true ? std::nullopt : binding_->value_position();
+    if (!position && has_whole_rows_ == false)
+      throw Misfit(
+          "this row would be stored as an object, and the earlier ones as their field `value`. Add --whole-rows, or "
+          "--value-column value");
+    has_whole_rows_ = !position;
+    std::string record = "{";
     for (std::size_t at = 0; !position && at < fields_.size(); ++at) {
       if (!binding_->is_ignored(at))
-        record.append(record.empty() ? "{" : ",").append(fields_[at].name).append(":").append(fields_[at].value);
+        record.append(record.size() == 1 ? "" : ",").append(fields_[at].name).append(":").append(fields_[at].value);
     }
-    fill_plain(fields_[binding_->key_position()].value, position ? fields_[*position].value : record += '}', row);
+    row.key = binding_->plain_key(count_, [this](std::size_t at) { return plain_key(fields_[at].value); });
+    row.value = bytes_of(position ? fields_[*position].value : record += '}');
   }
 
   TextInput& in_;
   const Reading& how_;
+  Doubts doubts_;
   CellReader cells_;
   const model::RecordedTable* const table_;
+  std::vector<std::string> unseen_;     ///< the ignored columns that no row has had
+  std::optional<bool> has_whole_rows_;  ///< the first row of a plain table decides
+  std::uint64_t count_ = 0;
   bool is_in_array_ = false;
+  std::vector<std::string> names_;
   std::vector<RawField> fields_;
   std::unique_ptr<Binding> binding_;  ///< of the last record
 };

@@ -103,11 +103,11 @@ Result<void> read(const Source& source, const Reading& how, const Take& take) {
     in.begin(how.encoding);
     while (in.line() <= how.skipped_lines && (!in.rest().empty() || in.more())) in.skip_line();
     const bool has_csv_options = !how.columns.empty() || !how.delimiter.empty() || how.has_quotes.has_value() ||
-                                 !how.comment.empty() || how.has_short_rows;
+                                 !how.comment.empty() || how.has_short_rows || how.has_escapes.has_value();
     const bool is_json = how.format ? how.format == Format::json_lines : !has_csv_options && looks_like_json(in.rest());
     if (is_json && has_csv_options)
       return fail(Errc::invalid_argument,
-                  "--columns, --delimiter, --quotes, --comment and --short-rows are only for CSV");
+                  "--columns, --delimiter, --quotes, --escapes, --comment and --short-rows are only for CSV");
     is_json ? read_json_lines(in, how, take) : read_csv(in, how, take);
     return {};
   } catch (const Misfit& misfit) {

@@ -1,6 +1,9 @@
 // Writes stored pairs in the forms that read() takes back.
+#include <algorithm>
+#include <cmath>
+
 #include "encoding/text.hpp"
-#include "encoding/typed_value.hpp"
+#include "encoding/typed_json.hpp"
 #include "flotilla/value_text.hpp"
 #include "rows/columns.hpp"
 
@@ -11,76 +14,201 @@ tl::unexpected<Error> unlike_schema(const model::RecordedTable& table, std::stri
   return fail(
       Errc::invalid_argument,
       fmt::format("the row {} of {} does not have the type in the stored schema. Let `flotilla migrate` finish first",
-                  key, table.name()));
+                  table.json(key, std::nullopt).key, table.name()));
 }
 
 Result<model::JsonRow> json_of_pair(const Writing& how, std::string_view key, std::string_view value) {
   if (!how.recorded) return model::JsonRow{encoding::json(key), encoding::json(value)};
   model::JsonRow row = how.recorded->json(key, value);
-  if (row.has_previous_layout || !row.error.empty()) return unlike_schema(*how.recorded, row.key);
+  if (row.has_previous_layout || !row.error.empty()) return unlike_schema(*how.recorded, key);
   return row;
 }
 
-/// Texts always get quotes, because a spreadsheet may split at semicolons, and a formula may follow one.
-void append_cell(std::string_view cell, bool is_text, Format format, std::string& text) {
-  if (cell.empty() || (!is_text && cell.find_first_of("\",\r\n") == cell.npos)) return void(text += cell);
-  text += is_text && format == Format::csv && needs_apostrophe(cell) ? "\"'" : "\"";
-  for (const char letter : cell) text.append(letter == '"' ? 2 : 1, letter);
+void append_quoted(std::string_view cell, std::string& text, bool has_apostrophe = false) {
   text += '"';
+  if (has_apostrophe) text += '\'';
+  for (std::size_t quote = 0; (quote = cell.find('"')) != cell.npos; cell.remove_prefix(quote + 1))
+    text.append(cell, 0, quote + 1) += '"';
+  text.append(cell) += '"';
 }
 
-Result<std::vector<std::string>> cells_of_row(const model::RecordedTable& table, const std::vector<Column>& columns,
-                                              const model::JsonRow& row) {
-  auto key = encoding::Document::from_json(row.key, encoding::arguments_depth_max);
-  auto value = encoding::Document::from_json(row.value, encoding::arguments_depth_max);
-  if (!key || !value)
-    return fail(Errc::invalid_argument, fmt::format("the row {} is too large for a CSV. Use JSON lines", row.key));
-  if (columns.back().is_field && value->root().size() != table.row_type().parts.size())
-    return unlike_schema(table, row.key);
-  std::vector<std::string> cells;
-  for (const Column& column : columns) {
-    Json& whole = (column.is_of_key ? key : value)->root();
-    cells.push_back(cell_of(*column.type, column.is_field ? whole[column.type->field] : whole));
+void append_cell(std::string_view cell, std::string& text) {
+  cell.find_first_of("\",\r\n") == cell.npos ? void(text += cell) : append_quoted(cell, text);
+}
+
+void append_base64(std::string_view bytes, std::string& text) {
+  append_quoted(fmt::format(R"({{"base64":"{}"}})", encoding::base64(bytes)), text);
+}
+
+/// A copy shares the types of its table.
+class CsvWriter {
+ public:
+  explicit CsvWriter(const Writing& how)
+      : how_(how),
+        is_plain_(how.format == Format::plain_csv),
+        style_(is_plain_ || !how.recorded ? JsonStyle::readable : how.recorded->style()),
+        columns_(columns_of(how.recorded ? &*how.recorded : nullptr)),
+        key_columns_(std::ranges::count(columns_, true, &Column::is_of_key)),
+        tag_(how.recorded ? how.recorded->tagged({}) : "") {
+    for (const Column& column : columns_) scalars_.emplace_back(*column.type);
   }
-  return cells;
-}
 
-void append_row(std::vector<std::string> cells, const std::vector<Column>& columns, Format format, std::string& text) {
-  // A reader leaves out a row that looks empty.
-  if (std::ranges::all_of(cells, [](const std::string& cell) { return trimmed(cell).empty() || cell == "\x1a"; }))
-    cells[0] = is_textual(*columns[0].type) ? fmt::format(R"({{"base64":"{}"}})", encoding::base64(cells[0])) : "null";
-  for (std::size_t at = 0; at < cells.size(); ++at)
-    append_cell(cells[at], is_textual(*columns[at].type), format, text += at == 0 ? "" : ",");
-  text += "\r\n";
-}
+  /// A reader knows plain-csv by the quotes around only its first name.
+  void write_header(std::string& text) const {
+    if (how_.format == Format::csv) text += byte_order_mark;
+    for (const Column& column : columns_) {
+      is_plain_&&& column == columns_.data() ? append_quoted(column.name, text) : append_cell(column.name, text);
+      text += ',';
+    }
+    end_line(text);
+  }
+
+  Result<void> operator()(std::string_view key, std::string_view value, std::string& text) {
+    const std::size_t begin = text.size();
+    is_blank_ = !is_plain_;
+    if (!how_.recorded) {
+      add_text(key, false, text);
+      add_text(value, false, text += ',');
+      text += ',';
+    } else if (!add_row(*how_.recorded, key, value, text)) {
+      return unlike_schema(*how_.recorded, key);
+    }
+    if (is_blank_) mark_blank_row(begin, text);
+    return end_line(text), Result<void>();
+  }
+
+ private:
+  using Kind = Scalar::Kind;
+
+  /// Each cell is followed by a comma until then.
+  void end_line(std::string& text) const {
+    text.back() = is_plain_ ? '\n' : '\r';
+    if (!is_plain_) text += '\n';
+  }
+
+  /// A reader leaves out a row that looks empty.
+  void mark_blank_row(std::size_t begin, std::string& text) const {
+    const std::size_t size = text.find(',', begin) - begin;
+    std::string first = text.substr(begin, size), marked;
+    std::erase_if(first, [](char letter) { return letter == '"' || letter == '\''; });
+    scalars_[0].kind() == Kind::text ? append_base64(first, marked) : void(marked = "null");
+    text.replace(begin, size, marked);
+  }
+
+  bool add_row(const model::RecordedTable& table, std::string_view key, std::string_view value, std::string& text) {
+    const auto key_value = table.key_type().value_of_key(key);
+    if (!key_value || !add_whole(table.key_type(), 0, *key_value, text)) return false;
+    if (table.has_text_rows()) return add_text(value, false, text), text += ',', true;
+    return encoding::take_prefix(value, tag_) && add_whole(table.row_type(), key_columns_, value, text);
+  }
+
+  bool add_whole(const TypeTree& type, std::size_t first, std::string_view value, std::string& text) {
+    ValueReader in(value);
+    if (!columns_[first].is_field) return add_cell({type}, scalars_[first], in, text) && (text += ',', in.at_end());
+    const TypesAround here{type, nullptr};
+    std::size_t size = 0;
+    if (in.map(size)) {
+      const std::optional<Bytes> list = as_list(here, size, in);
+      return list && add_whole(type, first, *list, text);
+    }
+    if (!in.list(size)) return false;
+    for (std::size_t at = 0; at < type.parts.size(); ++at, text += ',') {
+      ValueReader missing("\xc0");
+      if (!add_cell({type.parts[at], &here}, scalars_[first + at], at < size ? in : missing, text)) return false;
+    }
+    return in.at_end();
+  }
+
+  /// Puts the fields of a structure that stores their names into the order of its type.
+  std::optional<Bytes> as_list(const TypesAround& here, std::size_t size, ValueReader& in) const {
+    const std::vector<TypeTree>& parts = here.type.parts;
+    std::vector<std::string_view> values(parts.size(), "\xc0");
+    std::string ignored;
+    for (std::string_view name; size > 0; --size) {
+      const auto part = in.text(name) ? std::ranges::find(parts, name, &TypeTree::field) : parts.end();
+      const std::string_view before = in.rest();
+      if (part == parts.end() || !encoding::append_json({*part, &here}, in, style_, ignored)) return std::nullopt;
+      values[part - parts.begin()] = before.substr(0, before.size() - in.rest().size());
+    }
+    ValueWriter out;
+    out.list(values.size());
+    for (const std::string_view value : values) out.encoded(value);
+    return out.take();
+  }
+
+  bool add_cell(const TypePlace& place, const Scalar& scalar, ValueReader& in, std::string& text) {
+    if (scalar.is_optional() && in.nothing()) return text += how_.null, true;
+    if (std::string_view bytes; scalar.kind() == Kind::text)
+      return in.text(bytes) && (add_text(bytes, scalar.is_optional(), text), true);
+    is_blank_ = false;
+    if (has_text(scalar, in)) {
+      const std::size_t begin = text.size();
+      if (!scalar.write(in, text, is_plain_ ? Scalar::Form::clock : Scalar::Form::usual)) return false;
+      if (std::string_view(text).substr(begin) == how_.null) text.insert(begin, 1, '"') += '"';
+      return true;
+    }
+    if (std::int64_t number = 0; scalar.kind() != Kind::none && in.integer(number))
+      return text += fmt::format_int(number).c_str(), true;
+    json_.clear();
+    if (!encoding::append_json(place, in, style_, json_)) return false;
+    if (style_ == JsonStyle::stored && json_.find_first_of("{\\") != std::string::npos) {
+      // These formats sort the names of an object, and have short escapes.
+      if (auto parsed = encoding::Document::from_json(json_, encoding::arguments_depth_max))
+        json_ = parsed->root().dump();
+    }
+    return append_cell(json_, text), true;
+  }
+
+  /// Otherwise, the cell has the JSON of the value.
+  bool has_text(const Scalar& scalar, ValueReader in) const {
+    const Kind kind = scalar.kind();
+    if (kind == Kind::none || style_ == JsonStyle::readable) return kind != Kind::none;
+    if (double number = 0; kind == Kind::fraction) return in.number(number) && std::isfinite(number);
+    return kind == Kind::uuid ? scalar.type().is_uuid : kind != Kind::enumeration && kind != Kind::duration;
+  }
+
+  /// Texts always get quotes, because a spreadsheet may split at semicolons, and a formula may follow one.
+  void add_text(std::string_view bytes, bool is_optional, std::string& text) {
+    if (!is_utf8(bytes) || bytes.find('\0') != bytes.npos || bytes_in_cell(bytes) ||
+        (is_optional && bytes.empty() && !is_plain_)) {
+      if (is_plain_ && !std::exchange(has_met_bytes_, true))
+        how_.remark(
+            R"(Some strings are no plain text, and are written as {"base64":"..."}. Other programs take that literally.)");
+      is_blank_ = false;
+      return append_base64(bytes, text);
+    }
+    is_blank_ = is_blank_ && (trimmed(bytes).empty() || bytes == "\x1a");
+    if (is_plain_ || !bytes.empty()) append_quoted(bytes, text, how_.format == Format::csv && needs_apostrophe(bytes));
+  }
+
+  Writing how_;
+  bool is_plain_;
+  JsonStyle style_;
+  std::vector<Column> columns_;
+  std::vector<Scalar> scalars_;
+  std::size_t key_columns_;
+  Bytes tag_;
+  std::string json_;
+  bool is_blank_ = false;
+  bool has_met_bytes_ = false;
+};
 
 }  // namespace
 
 Writer begin_writing(const Writing& how, std::string& text) {
-  if (how.format == Format::json_lines) {
-    const std::string begin = how.table.empty() ? "{"
-                                                : fmt::format(R"({{"table":{},{})", encoding::json(how.table),
-                                                              how.recorded ? R"("typed":true,)" : "");
-    return [how, begin](std::string_view key, std::string_view value, std::string& out) {
-      return json_of_pair(how, key, value).map([&](const model::JsonRow& row) {
-        out.append(begin).append(R"("key":)").append(row.key).append(R"(,"value":)").append(row.value);
-        out += how.has_duplicates ? ",\"duplicates\":true}\n" : "}\n";
-      });
-    };
+  if (how.format != Format::json_lines) {
+    CsvWriter writer(how);
+    writer.write_header(text);
+    return writer;
   }
-  const std::vector<Column> columns =
-      columns_of(how.recorded ? &*how.recorded : nullptr);  // a copy of the table shares its types
-  if (how.format == Format::csv) text += byte_order_mark;
-  for (const Column& column : columns)
-    append_cell(column.name, false, how.format, text += &column == columns.data() ? "" : ",");
-  text += "\r\n";
-  return [how, columns](std::string_view key, std::string_view value, std::string& out) -> Result<void> {
-    const auto append = [&](std::vector<std::string> cells) { append_row(std::move(cells), columns, how.format, out); };
-    if (!how.recorded) return append({cell_of_bytes(key, false), cell_of_bytes(value, false)}), Result<void>();
-    const model::RecordedTable& table = *how.recorded;
-    return json_of_pair(how, key, value)
-        .and_then([&](const model::JsonRow& row) { return cells_of_row(table, columns, row); })
-        .map(append);
+  const std::string begin = how.table.empty() ? "{"
+                                              : fmt::format(R"({{"table":{},{})", encoding::json(how.table),
+                                                            how.recorded ? R"("typed":true,)" : "");
+  return [how, begin](std::string_view key, std::string_view value, std::string& out) {
+    return json_of_pair(how, key, value).map([&](const model::JsonRow& row) {
+      out.append(begin).append(R"("key":)").append(row.key).append(R"(,"value":)").append(row.value);
+      out += how.has_duplicates ? ",\"duplicates\":true}\n" : "}\n";
+    });
   };
 }
 

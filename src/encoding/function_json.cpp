@@ -9,7 +9,8 @@
 
 #include "encoding/function_json.hpp"
 #include "encoding/text.hpp"
-#include "encoding/typed_value.hpp"
+#include "encoding/typed_json.hpp"
+#include "encoding/value.hpp"
 #include "flotilla/call_json.hpp"
 #include "flotilla/schema.hpp"
 
@@ -38,7 +39,7 @@ Result<std::vector<SharedType>> parameters_of(const model::Function& function, s
                 fmt::format("wrong number of arguments: {} given, {} needed", given, function.parameters.size()));
   }
   std::vector<SharedType> types;
-  for (const std::string& text : function.parameters) {
+  for (const std::string& text : function.noted_parameters()) {
     auto type = parsed_type(function, text);
     if (!type) return fail(type.error());
     types.push_back(std::move(*type));
@@ -54,22 +55,25 @@ bool takes_text_keys(const std::vector<SharedType>& types, std::string_view shap
   return with_integers == shape;
 }
 
-/// Whether a word is written as JSON writes a text, or an empty optional.
-bool is_json_for_text(const detail::TypeTree& type, const encoding::Json& value) {
-  return value.is_string() || (value.size() == 1 && value.contains("base64")) ||
-         (value.is_null() && type.kind == "optional");
+/// Whether a member would check less of such a value than its reader has.
+bool has_unchecked_meaning(const encoding::Scalar& scalar) {
+  using Kind = encoding::Scalar::Kind;
+  const Kind kind = scalar.kind();
+  return kind == Kind::fraction
+             ? scalar.bits() == 32
+             : kind != Kind::none && kind != Kind::text && kind != Kind::truth && kind != Kind::integer;
 }
 
-Result<Bytes> argument_of_word(const detail::TypeTree& type, const std::string& word, encoding::ArgumentSource source) {
-  const bool takes_text = (type.kind == "optional" ? type.parts[0] : type).kind == "text";
-  auto parsed = encoding::Document::from_json(word, encoding::arguments_depth_max);
-  if (!parsed && !takes_text && (word.starts_with('[') || word.starts_with('{')))
-    return fail(Errc::invalid_argument, fmt::format("argument {}, {}", source.number, parsed.error().message()),
-                parsed.error());
-  if (!parsed || (takes_text && !is_json_for_text(type, parsed->root())))
-    return encoding::encode_argument(type, word, source);
-  source.document = &*parsed;
-  return encoding::encode_argument(type, parsed->root(), source);
+Result<std::string> result_in_style(const model::Function& function, const Bytes& result, detail::JsonStyle style) {
+  if (!function.is_typed) return encoding::json(result);
+  if (function.result.empty() && result.empty()) return "null";
+  if (!function.result.empty()) {
+    const auto type = parsed_type(function, function.noted_result());
+    if (!type) return fail(type.error());
+    if (auto json = detail::json_of_value(**type, result, style)) return std::move(*json);
+  }
+  return fail(Errc::version_unsupported,
+              fmt::format("the result of {} is not of the type that it declares", encoding::json(function.name)));
 }
 
 }  // namespace
@@ -83,14 +87,14 @@ Result<std::vector<Bytes>> model::arguments_from_json(const Function& function, 
     return fail(Errc::invalid_argument, fmt::format(R"(the arguments are a JSON array such as ["alice", 90]{})",
                                                     detail::takes_one_structure(function) ? ", or one object" : ""));
   }
-  const encoding::Json& root = parsed->root();
+  const encoding::JsonView root(body);
   const auto types = parameters_of(function, root.is_array() ? root.size() : 1);
   if (!types) return fail(types.error());
-  encoding::ArgumentSource source{.document = &*parsed, .has_text_keys = takes_text_keys(*types, function.shape)};
+  encoding::ValueSource source{.has_text_keys = takes_text_keys(*types, function.shape)};
   std::vector<Bytes> arguments;
   for (const SharedType& type : *types) {
     source.number = arguments.size() + 1;
-    auto argument = encoding::encode_argument(*type, root.is_array() ? root[arguments.size()] : root, source);
+    auto argument = encoding::encode_json(*type, root.is_array() ? root[arguments.size()] : root, source);
     if (!argument) return fail(argument.error());
     arguments.push_back(std::move(*argument));
   }
@@ -102,11 +106,11 @@ Result<std::vector<Bytes>> model::arguments_from_words(const Function& function,
   if (!function.is_typed) return words;
   const auto types = parameters_of(function, words.size());
   if (!types) return fail(types.error());
-  encoding::ArgumentSource source{.has_text_keys = takes_text_keys(*types, function.shape)};
+  encoding::ValueSource source{.has_text_keys = takes_text_keys(*types, function.shape)};
   std::vector<Bytes> arguments;
   for (const SharedType& type : *types) {
     source.number = arguments.size() + 1;
-    auto argument = argument_of_word(*type, words[arguments.size()], source);
+    auto argument = encoding::encode_word(*type, words[arguments.size()], source);
     if (!argument) return fail(argument.error());
     arguments.push_back(std::move(*argument));
   }
@@ -117,7 +121,7 @@ Result<std::vector<Bytes>> encoding::arguments_from_plain_words(const CommandInf
                                                                 std::span<const std::string_view> words) {
   if (!command.types) return std::vector<Bytes>(words.begin(), words.end());
   const CommandTypes& declared = *command.types;
-  const auto types = parameters_of({command.name, true, declared.parameter_types}, words.size());
+  const auto types = parameters_of(model::Function::of(command.name, declared), words.size());
   const bool has_text_keys = types && takes_text_keys(*types, declared.shape);
   const auto encode = [&](std::size_t at) -> Result<Bytes> {
     const std::string_view word = words[at];
@@ -125,8 +129,9 @@ Result<std::vector<Bytes>> encoding::arguments_from_plain_words(const CommandInf
       return encode_value(word);
     if (!types) return typed_argument(word);
     const detail::TypeTree& type = *(*types)[at];
-    auto argument = argument_of_word(type, std::string(word), {.number = at + 1, .has_text_keys = has_text_keys});
-    if (argument || (type.kind == "struct" && word.starts_with('{'))) return argument;
+    auto argument = encode_word(type, word, {.number = at + 1, .has_text_keys = has_text_keys});
+    if (argument || has_scalar(type, has_unchecked_meaning) || (type.kind == "struct" && word.starts_with('{')))
+      return argument;
     return typed_argument(word);
   };
   std::vector<Bytes> arguments;
@@ -139,15 +144,17 @@ Result<std::vector<Bytes>> encoding::arguments_from_plain_words(const CommandInf
 }
 
 Result<std::string> model::result_as_json(const Function& function, const Bytes& result) {
-  if (!function.is_typed) return encoding::json(result);
-  if (function.result.empty() && result.empty()) return "null";
-  if (!function.result.empty()) {
-    const auto type = parsed_type(function, function.result);
-    if (!type) return fail(type.error());
-    if (auto json = detail::json_of_value(**type, result)) return std::move(*json);
-  }
-  return fail(Errc::version_unsupported,
-              fmt::format("the result of {} is not of the type that it declares", encoding::json(function.name)));
+  return result_in_style(function, result, detail::JsonStyle::stored);
+}
+
+Result<std::string> model::result_as_readable_json(const Function& function, const Bytes& result) {
+  return result_in_style(function, result, detail::JsonStyle::readable);
+}
+
+Bytes encoding::result_with_own_texts(const std::string& meaning, const Bytes& result) {
+  if (meaning.find('{') == std::string::npos) return result;
+  const auto type = parsed_type({}, meaning);
+  return type ? with_own_texts(**type, result) : result;
 }
 
 }  // namespace flotilla

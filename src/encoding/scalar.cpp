@@ -26,6 +26,20 @@ std::int64_t tick_of_ratio(std::string_view ratio) {
              : 0;
 }
 
+void append_integer(Int128 number, std::string& out) {
+  if (number < 0) out += '-';
+  const fmt::format_int digits(static_cast<std::uint64_t>(number < 0 ? -number : number));
+  out.append(digits.data(), digits.size());
+}
+
+}  // namespace
+
+std::optional<Int128> integer_of_text(std::string_view digits) {
+  if (std::int64_t number = 0; detail::integer_of(digits, number)) return number;
+  if (std::uint64_t number = 0; detail::integer_of(digits, number)) return number;
+  return std::nullopt;
+}
+
 std::optional<double> floating_of_text(std::string_view text) {
 #ifdef __cpp_lib_to_chars
   double number = 0;
@@ -40,20 +54,6 @@ std::optional<double> floating_of_text(std::string_view text) {
   if (word.find_first_not_of("0123456789.e+-") != std::string::npos) return std::nullopt;
   const Json parsed = Json::parse(text, nullptr, false);  // unlike strtod(), it ignores the locale
   return parsed.is_number() ? std::optional(std::copysign(parsed.get<double>(), sign)) : std::nullopt;
-}
-
-void append_integer(Int128 number, std::string& out) {
-  if (number < 0) out += '-';
-  const fmt::format_int digits(static_cast<std::uint64_t>(number < 0 ? -number : number));
-  out.append(digits.data(), digits.size());
-}
-
-}  // namespace
-
-std::optional<Int128> integer_of_text(std::string_view digits) {
-  if (std::int64_t number = 0; detail::integer_of(digits, number)) return number;
-  if (std::uint64_t number = 0; detail::integer_of(digits, number)) return number;
-  return std::nullopt;
 }
 
 void append_floating(double number, std::size_t bits, std::string& out) {

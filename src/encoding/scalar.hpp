@@ -90,6 +90,8 @@ class Scalar {
 
 /// Reads the digits of an integer from -2^63 to 2^64 - 1.
 std::optional<Int128> integer_of_text(std::string_view digits);
+/// Reads a number as JSON has it, or NaN or an infinity.
+std::optional<double> floating_of_text(std::string_view text);
 /// Appends the shortest text that gives the same number again, or else NaN, Infinity or -Infinity.
 void append_floating(double number, std::size_t bits, std::string& out);
 

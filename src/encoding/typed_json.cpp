@@ -4,7 +4,6 @@
 #include <bit>
 #include <cmath>
 #include <cstdint>
-#include <cstdlib>
 #include <limits>
 #include <utility>
 #include <vector>
@@ -12,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "encoding/text.hpp"
+#include "flotilla/call_json.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/keys.hpp"
 
@@ -29,14 +29,19 @@ const TypeTree& any_type() {
 /// Each function reads one value, and returns false if that is not of the type.
 class JsonWriter {
  public:
-  explicit JsonWriter(ValueReader& in) : in_(in) {}
+  explicit JsonWriter(ValueReader& in, detail::JsonStyle style = {})
+      : in_(in), is_readable_(style == detail::JsonStyle::readable) {}
 
   bool add(const TypeTree& type, const Around* around, std::string& out) {
     const std::string_view kind = type.kind;
     const auto is = [&](auto... kinds) { return kind == "any" || ((kind == kinds) || ...); };
     if (is("optional") && in_.nothing()) return out += "null", true;
-    if (type.kind == "optional" || type.is_wrapped_number()) return add(type.parts[0], around, out);
-    if (type.kind == "outer") {
+    if (kind == "optional") return add(type.parts[0], around, out);
+    if (is_readable_ || type.scale || type.is_uuid) {
+      if (const Scalar scalar(type); needs_string(scalar)) return scalar.write(in_, out += '"') && (out += '"', true);
+    }
+    if (!type.parts.empty() && type.is_wrapped_number()) return add(type.parts[0], around, out);
+    if (kind == "outer") {
       around = detail::target_of(type, around);
       return around != nullptr && add(around->type, around->next, out);
     }
@@ -44,7 +49,7 @@ class JsonWriter {
     if (bool value = false; is("bool") && in_.boolean(value)) return out += value ? "true" : "false", true;
     if (std::uint64_t value = 0; is("i", "u", "f") && in_.natural(value)) return out += std::to_string(value), true;
     if (std::int64_t value = 0; is("i", "f") && in_.integer(value)) return out += std::to_string(value), true;
-    if (double value = 0; is("f") && in_.number(value)) return out += fraction(type, value), true;
+    if (double value = 0; is("f") && in_.number(value)) return add_fraction(type, value, out), true;
     std::size_t size = 0;
     const bool is_map = is("map", "named") && in_.map(size);
     if (!is_map && !(is("struct", "tuple", "variant", "list", "set", "array") && in_.list(size))) return false;
@@ -62,14 +67,20 @@ class JsonWriter {
     return at < type.parts.size() ? type.parts[at] : any_type();
   }
 
-  static std::string fraction(const TypeTree& type, double value) {
-    if (!std::isfinite(value)) return json(detail::bytes_of_non_finite(value));
-    if (value == 0 && std::signbit(value)) return "-0.0";  // parsers take -0 for an integer, which has no sign
-    if (type.number != "32") return fmt::to_string(value);
-    // Parsers round to a double first, so the shortest text of a float can end up at its neighbor.
-    const auto small = static_cast<float>(value);
-    const std::string text = fmt::to_string(small);
-    return static_cast<float>(std::strtod(text.c_str(), nullptr)) == small ? text : fmt::to_string(value);
+  bool needs_string(const Scalar& scalar) const {
+    using Kind = Scalar::Kind;
+    const Kind kind = scalar.kind();
+    if (kind != Kind::integer && kind != Kind::fraction)
+      return kind != Kind::none && kind != Kind::text && kind != Kind::truth;
+    constexpr double rounded_by_javascript = 0x1p53;
+    double number = 0;
+    return ValueReader(in_).number(number) &&
+           (kind == Kind::integer ? std::abs(number) >= rounded_by_javascript : !std::isfinite(number));
+  }
+
+  static void add_fraction(const TypeTree& type, double value, std::string& out) {
+    std::isfinite(value) ? append_floating(value, type.count(), out)
+                         : void(out += json(detail::bytes_of_non_finite(value)));
   }
 
   bool add_list(const TypeTree& type, const Around* around, std::size_t size, std::string& out) {
@@ -103,8 +114,8 @@ class JsonWriter {
     const char* comma = "";
     for (const auto& [key, value] : pairs) {
       out += std::exchange(comma, ",");
-      out +=
-          is_object ? fmt::format("{}:{}", has_numbers ? json(key) : key, value) : fmt::format("[{},{}]", key, value);
+      out += is_object ? fmt::format("{}:{}", key.starts_with('"') ? key : json(key), value)
+                       : fmt::format("[{},{}]", key, value);
     }
     out += is_object ? '}' : ']';
     return true;
@@ -152,6 +163,7 @@ class JsonWriter {
   }
 
   ValueReader& in_;
+  const bool is_readable_;
 };
 
 bool skip_any(ValueReader& in) {
@@ -241,7 +253,82 @@ bool write_key_part(const TypeTree& type, ValueReader& in, KeyWriter& out, bool 
   return fits;
 }
 
+bool has_own_text(const Scalar& scalar) {
+  return scalar.type().scale || scalar.type().is_uuid;
+}
+
+bool copy_with_texts(const TypeTree& declared, const Around* around, ValueReader& in, ValueWriter& out) {
+  if (in.nothing()) return out.nothing(), true;
+  const Scalar scalar(declared);
+  const TypeTree& type = scalar.type();
+  if (std::string text; has_own_text(scalar)) return scalar.write(in, text) && (out.text(text), true);
+  if (const Around* target = type.kind == "outer" ? detail::target_of(type, around) : nullptr)
+    return copy_with_texts(target->type, target->next, in, out);
+  const std::string_view before = in.rest();
+  std::size_t size = 0;
+  const bool is_map = in.map(size);
+  if (!is_map && !in.list(size))
+    return skip_any(in) && (out.encoded(before.substr(0, before.size() - in.rest().size())), true);
+  is_map ? out.map(size) : out.list(size);
+  const Around here{type, around};
+  const auto copy = [&](std::size_t at) {
+    return copy_with_texts(at < type.parts.size() ? type.parts[at] : any_type(), type.has_fields() ? &here : around, in,
+                           out);
+  };
+  std::uint64_t which = 0;
+  if (type.kind == "variant" && size == 2 && in.natural(which)) out.natural(which), --size;
+  for (std::size_t at = 0; at < size; ++at) {
+    if (std::string_view name; type.kind == "named" && in.text(name)) out.text(name);  // C++ keeps their order
+    if (!copy(type.has_fields() ? at : which) || (type.kind == "map" && !copy(1))) return false;
+  }
+  return in.leave(), true;
+}
+
+/// Encodes the first parts of a key.
+Result<Bytes> value_of_key_word(const TypeTree& type, std::string_view word) {
+  const ValueSource source{.subject = "The key"};
+  if (!type.has_fields() || type.parts.empty()) return encode_word(type, word, source);
+  if (!word.starts_with('[') && !word.starts_with('{'))
+    return encode_word(type.parts[0], word, source).map([](const Bytes& part) { return '\x91' + part; });
+  const auto parts = JsonView::parse(word);
+  if (!parts) return fail(Errc::invalid_argument, "The key is not JSON");
+  TypeTree first = type;
+  first.parts.resize(std::min(type.parts.size(), parts->size() / (parts->is_object() ? 2 : 1)));
+  if (first.kind == "struct") first.kind = "named";  // which keeps the empty fields at its end
+  return encode_json(first, *parts, source);
+}
+
+/// A word that can be a text is one, even if it looks like a number.
+std::optional<KeyBeginning> key_of_stored_word(const TypeTree& type, std::string_view word, bool is_last) {
+  const bool has_parts = type.kind != "text" && (word.starts_with('[') || word.starts_with('{'));
+  const bool begins_with_text = (type.has_fields() && !type.parts.empty() ? type.parts[0] : type).kind == "text";
+  if (has_parts || !begins_with_text) {
+    auto key = key_of_value(type, typed_argument(word), is_last);
+    if (key || has_parts) return key;
+  }
+  return key_of_value(type, encode_value(word), is_last);
+}
+
 }  // namespace
+
+bool append_json(const TypePlace& place, ValueReader& in, detail::JsonStyle style, std::string& out) {
+  return JsonWriter(in, style).add(place.type, place.around, out);
+}
+
+Bytes with_own_texts(const TypeTree& type, const Bytes& value) {
+  ValueReader in(value);
+  ValueWriter out;
+  return has_scalar(type, has_own_text) && copy_with_texts(type, nullptr, in, out) ? out.take() : value;
+}
+
+Result<KeyBeginning> key_of_word(const TypeTree& type, std::string_view word, bool is_last) {
+  // A stored number needs no meaning here: it may be the bound of a range, or the key of a row to correct.
+  const bool has_decimal = has_scalar(type, [](const Scalar& one) { return one.kind() == Scalar::Kind::decimal; });
+  if (auto key = has_decimal ? std::nullopt : key_of_stored_word(type, word, is_last)) return std::move(*key);
+  const Result<Bytes> value = value_of_key_word(type, word);
+  if (auto key = value ? key_of_value(type, *value, is_last) : std::nullopt) return std::move(*key);
+  return fail(Errc::invalid_argument, value ? "The key lacks a field" : value.error().message());
+}
 
 std::optional<KeyBeginning> key_of_value(const TypeTree& type, std::string_view value, bool is_last) {
   ValueReader in(value);
@@ -259,10 +346,10 @@ std::optional<KeyBeginning> key_of_value(const TypeTree& type, std::string_view 
 
 namespace flotilla::detail {
 
-std::optional<std::string> json_of_value(const TypeTree& type, std::string_view value, JsonStyle) {
+std::optional<std::string> json_of_value(const TypeTree& type, std::string_view value, JsonStyle style) {
   ValueReader in(value);
   std::string json;
-  if (!encoding::JsonWriter(in).add(type, nullptr, json) || !in.at_end()) return std::nullopt;
+  if (!encoding::JsonWriter(in, style).add(type, nullptr, json) || !in.at_end()) return std::nullopt;
   return json;
 }
 

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "encoding/text.hpp"
+#include "encoding/value.hpp"
 
 namespace flotilla::encoding {
 namespace {
@@ -31,13 +32,22 @@ std::string field_names(const TypeTree& type) {
   return names.empty() ? "it has none" : "its fields are " + names;
 }
 
-/// Each function writes one value. If that is not of the type, it notes why, and returns false.
-class ArgumentEncoder {
- public:
-  explicit ArgumentEncoder(const ArgumentSource& source) : source_(source) {}
+/// Programs also use enumerations for flags, ids and scales, whose numbers need no names.
+bool may_lack_name(const TypeTree& type, Int128 number) {
+  const std::int64_t first = type.names.begin()->first, last = type.names.rbegin()->first;
+  Int128 flags = 0;
+  for (const auto& name : type.names) flags |= name.first;
+  return type.names.size() < 3 || Int128{last} - first >= std::ssize(type.names) || (number >= 0 && number <= flags);
+}
 
-  Result<Bytes> encode(const TypeTree& type, const Json& value) {
-    if (add(type, nullptr, value)) return std::move(written());
+/// Each function writes one value. If that is not of the type, it notes why, and returns false.
+class JsonEncoder {
+ public:
+  JsonEncoder(const ValueSource& source, unsigned depth, ValueWriter& out)
+      : source_(source), depth_(depth), out_(&out) {}
+
+  Result<void> encode(const TypePlace& place, JsonView value) {
+    if (add(place.type, place.around, value)) return {};
     if (!source_.subject.empty())
       return fail(Errc::invalid_argument, fmt::format("{}{} {}", source_.subject, path_, problem_));
     return fail(Errc::invalid_argument,
@@ -46,6 +56,8 @@ class ArgumentEncoder {
   }
 
  private:
+  using Kind = Scalar::Kind;
+
   bool misfit(std::string problem) {
     problem_ = std::move(problem);
     return false;
@@ -54,210 +66,246 @@ class ArgumentEncoder {
     path_.insert(0, step);
     return false;
   }
-  bool add_element(const TypeTree& type, const TypesAround* around, const Json& list, std::size_t at) {
-    return add(type, around, list[at]) || misfit_within(fmt::format("[{}]", at));
+  bool holds(const Result<void>& done) { return done || misfit(done.error().message()); }
+  bool add_element(const TypeTree& type, const TypesAround* around, JsonView element, std::size_t at) {
+    return add(type, around, element) || misfit_within(fmt::format("[{}]", at));
   }
-  bool add_field(const TypeTree& type, const TypesAround* around, const Json& value) {
+  bool add_field(const TypeTree& type, const TypesAround* around, JsonView value) {
     return add(type, around, value) || misfit_within("." + type.field);
   }
-  Bytes& written() { return bytes_ += out_.take(); }
 
-  bool add(const TypeTree& type, const TypesAround* around, const Json& value) {
-    const std::string_view kind = type.kind;
-    if (kind == "optional" && value.is_null()) return out_.nothing(), true;
-    if (kind == "optional" || type.is_wrapped_number()) return add(type.parts[0], around, value);
-    if (kind == "outer") {
+  bool add(const TypeTree& declared, const TypesAround* around, JsonView value) {
+    if (source_.read_spelling && source_.read_spelling({declared, around, depth_}, value, *out_)) return true;
+    const Scalar scalar(declared);
+    if (scalar.is_optional() && value.is_null()) return out_->nothing(), true;
+    if (scalar.kind() != Kind::none && !(scalar.kind() == Kind::uuid && value.is_array()))
+      return add_scalar(scalar, value);
+    const TypeTree& type = scalar.type();
+    if (type.kind == "outer") {
       const TypesAround* const target = detail::target_of(type, around);
       return target != nullptr ? add(target->type, target->next, value) : misfit("has a malformed type");
     }
-    if (const std::string* name = source_.document != nullptr ? source_.document->repeated_in(value) : nullptr)
-      return misfit(fmt::format("has the field {} twice", shown_name(*name)));
-    if (type.is_integer()) return add_integer(type, value);
-    if (kind == "text" || kind == "bytes") return add_text(value);
-    if (kind == "f") return add_fraction(type, value);
-    if (kind == "bool")
-      return value.is_boolean() ? (out_.boolean(value.get<bool>()), true) : misfit("must be true or false");
-    if (depth_ == ValueReader::depth_max) return misfit(fmt::format("is nested more than {} levels deep", depth_));
+    if (depth_ >= ValueReader::depth_max) return misfit(fmt::format("is nested more than {} levels deep", depth_));
+    const JsonView::Fields fields = value.is_object() ? value.fields() : JsonView::Fields();
+    if (const auto twice = std::ranges::adjacent_find(fields, {}, &JsonView::Fields::value_type::first);
+        twice != fields.end())
+      return misfit(fmt::format("has the field {} twice", shown_name(twice->first)));
     ++depth_;
-    const bool fits = type.has_fields()   ? add_fields({type, around}, value)
-                      : kind == "map"     ? add_map(type, around, value)
-                      : kind == "variant" ? add_variant(type, around, value)
-                                          : add_list(type, around, value);
+    const bool fits = type.has_fields()        ? add_fields({type, around}, value, fields)
+                      : type.kind == "map"     ? add_map(type, around, value, fields)
+                      : type.kind == "variant" ? add_variant(type, around, value)
+                                               : add_list(type, around, value);
     --depth_;
     return fits;
   }
 
-  bool add_integer(const TypeTree& type, const Json& value) {
-    const std::uint64_t largest = type.largest();
-    const std::int64_t least = type.least();
-    if (value.is_number_unsigned()) {
-      if (const auto number = value.get<std::uint64_t>(); number <= largest) return out_.natural(number), true;
-    } else if (value.is_number_integer()) {
-      const auto number = value.get<std::int64_t>();
-      if (number >= least && std::cmp_less_equal(number, largest)) return out_.integer(number), true;
+  bool add_scalar(const Scalar& scalar, JsonView value) {
+    const Kind kind = scalar.kind();
+    if (value.is_string()) return add_string(scalar, value.string());
+    if (kind == Kind::truth && value.is_truth()) return holds(scalar.read(value.raw(), *out_));
+    if (value.is_number() && scalar.bits() > 0 && kind != Kind::uuid) return add_number(scalar, value.raw());
+    const std::optional<Bytes> bytes = value.bytes();
+    if (kind == Kind::text && bytes) return out_->text(*bytes), true;
+    if (kind == Kind::text && value.is_object() && value[0].raw() == R"("base64")") return misfit("is no valid base64");
+    const auto number = scalar.is_floating() ? detail::non_finite_of_bytes(bytes.value_or("")) : std::nullopt;
+    return number ? (out_->number(*number), true) : misfit(scalar.expectation());
+  }
+
+  /// A string stands for a number only where JSON or JavaScript may lack that number.
+  bool add_string(const Scalar& scalar, std::string_view text) {
+    const Kind kind = scalar.kind();
+    const bool is_coerced = kind == Kind::truth || (kind == Kind::integer && scalar.bits() < 64) ||
+                            (kind == Kind::fraction && text.find_first_of("0123456789") != text.npos);
+    if (kind == Kind::enumeration && scalar.bits() == 64 && integer_of_text(text)) return add_number(scalar, text);
+    return is_coerced ? misfit(scalar.expectation()) : holds(scalar.read(text, *out_));
+  }
+
+  bool add_number(const Scalar& scalar, std::string_view digits) {
+    const std::optional<Int128> number = integer_of_text(digits);
+    if (scalar.kind() == Kind::decimal) {
+      // Clients and exports from the time when this was a plain integer count its units.
+      if (number.value_or(0) == 0 || scalar.type().scale == 0U) return holds(scalar.read(digits, *out_));
+      return misfit(fmt::format(
+          R"(may be an amount or a count of the smallest unit. Write the amount as a string, such as "{}")", digits));
     }
-    return misfit(fmt::format("must be an integer from {} to {}", least, largest));
+    if (number && scalar.is_floating())
+      return *number < 0 ? out_->integer(static_cast<std::int64_t>(*number))
+                         : out_->natural(static_cast<std::uint64_t>(*number)),
+             true;
+    if (number && !scalar.has_meaning(*number) &&
+        (scalar.kind() == Kind::date || source_.needs_names || !may_lack_name(scalar.type(), *number)))
+      return misfit(
+          fmt::format(R"({}. To store this number anyway, write "{}{}")", scalar.expectation(), stored_mark, digits));
+    return holds(scalar.read_stored(digits, *out_));
   }
 
-  static std::optional<Bytes> bytes_in(const Json& value) {
-    const auto digits = value.size() == 1 ? value.find("base64") : value.end();
-    if (digits == value.end() || !digits->is_string()) return std::nullopt;
-    return base64_decode(digits->get_ref<const std::string&>());
-  }
-
-  bool add_text(const Json& value) {
-    if (value.is_string()) return out_.text(value.get_ref<const std::string&>()), true;
-    if (const auto bytes = bytes_in(value)) return out_.text(*bytes), true;
-    return misfit(value.contains("base64") ? "is no valid base64" : "must be text");
-  }
-
-  bool add_fraction(const TypeTree& type, const Json& value) {
-    if (!value.is_number()) {
-      const auto number = detail::non_finite_of_bytes(bytes_in(value).value_or(""));
-      return number ? (out_.number(*number), true) : misfit("must be a number");
-    }
-    constexpr double rounds_to_infinity = 0x1.ffffffp127;
-    if (type.count() == 32 && std::abs(value.get<double>()) >= rounds_to_infinity)
-      return misfit("is too large for a number of 32 bits");
-    Json::to_msgpack(value, written());  // unlike ValueWriter, it keeps 1.0 apart from 1
-    return true;
-  }
-
-  bool add_list(const TypeTree& type, const TypesAround* around, const Json& value) {
-    if (type.kind == "array" && (!value.is_array() || value.size() != type.count()))
+  bool add_list(const TypeTree& type, const TypesAround* around, JsonView value) {
+    const std::size_t size = value.size();
+    if (type.kind == "array" && (!value.is_array() || size != type.count()))
       return misfit(fmt::format("must be a list of length {}", type.count()));
     if (!value.is_array()) return misfit("must be a list");
-    out_.list(value.size());
-    for (std::size_t at = 0; at < value.size(); ++at) {
-      if (!add_element(type.parts[0], around, value, at)) return false;
+    out_->list(size);
+    JsonView::Items items(value);
+    JsonView element;
+    for (std::size_t at = 0; items.next(element); ++at) {
+      if (!add_element(type.parts[0], around, element, at)) return false;
     }
     return true;
   }
 
-  bool add_variant(const TypeTree& type, const TypesAround* around, const Json& value) {
-    const bool is_pair = value.is_array() && value.size() == 2 && value[0].is_number_unsigned();
-    const std::uint64_t which = is_pair ? value[0].get<std::uint64_t>() : UINT64_MAX;
-    if (which >= type.parts.size())
+  bool add_variant(const TypeTree& type, const TypesAround* around, JsonView value) {
+    std::size_t which = 0;
+    if (!value.is_array() || value.size() != 2 || !detail::integer_of(value[0].raw(), which) ||
+        which >= type.parts.size())
       return misfit(fmt::format("must be a list of an alternative from 0 to {} and its value", type.parts.size() - 1));
-    out_.list(2);
-    out_.natural(which);
-    return add_element(type.parts[which], around, value, 1);
+    out_->list(2);
+    out_->natural(which);
+    return add_element(type.parts[which], around, value[1], 1);
   }
 
-  bool add_map(const TypeTree& type, const TypesAround* around, const Json& value) {
+  /// Gives what `write` writes to `bytes` instead.
+  bool divert(Bytes& bytes, const auto& write) {
+    ValueWriter aside;
+    ValueWriter* const usual = std::exchange(out_, &aside);
+    const bool fits = write();
+    out_ = usual;
+    bytes = aside.take();
+    return fits;
+  }
+
+  bool add_map(const TypeTree& type, const TypesAround* around, JsonView value, const JsonView::Fields& fields) {
     if (value.is_array()) return add_pairs(type, around, value);
-    const TypeTree& key_type = type.parts[0];
-    if (!key_type.is_integer() && key_type.kind != "text" && !(value.is_object() && value.empty()))
+    const Scalar scalar(type.parts[0]);
+    if (scalar.kind() == Kind::none && !(value.is_object() && fields.empty()))
       return misfit("must be a list of [key, value]");
     if (!value.is_object()) return misfit("must be an object, or a list of [key, value]");
-    out_.map(value.size());
-    for (const auto& [key, mapped] : value.get_ref<const Json::object_t&>()) {
-      if (!add_name(key_type, key)) return misfit(fmt::format("has the key {}, which {}", shown_name(key), problem_));
-      if (!add(type.parts[1], around, mapped)) return misfit_within(fmt::format("[{}]", shown_name(key)));
+    out_->map(fields.size());
+    std::set<Bytes> keys;
+    for (const auto& field : fields) {
+      const std::string& name = field.first;
+      const bool is_number =
+          (scalar.kind() == Kind::integer || scalar.kind() == Kind::enumeration) && integer_of_text(name);
+      Bytes key;
+      const auto write = [&] {
+        return is_number ? add(scalar.type(), around, JsonView(name)) : holds(scalar.read(name, *out_));
+      };
+      if (!divert(key, write)) return misfit(fmt::format("has the key {}, which {}", shown_name(name), problem_));
+      source_.has_text_keys&& is_number ? out_->text(name) : out_->encoded(key);
+      if (scalar.kind() != Kind::text && !type.is_multi && !keys.insert(std::move(key)).second)
+        return misfit(fmt::format("has the key {} in two spellings", shown_name(name)));
+      if (!add(type.parts[1], around, field.second)) return misfit_within(fmt::format("[{}]", shown_name(name)));
     }
     return true;
   }
 
-  bool add_name(const TypeTree& type, const std::string& name) {
-    if (!type.is_integer()) return out_.text(name), true;
-    Json number;
-    if (std::uint64_t natural = 0; detail::integer_of(name, natural)) {
-      number = natural;
-    } else if (std::int64_t integer = 0; detail::integer_of(name, integer)) {
-      number = integer;
-    }
-    if (!source_.has_text_keys) return add_integer(type, number);
-    const std::size_t before = written().size();
-    if (!add_integer(type, number)) return false;
-    written().resize(before);
-    return out_.text(name), true;
-  }
-
-  bool add_pairs(const TypeTree& type, const TypesAround* around, const Json& pairs) {
-    out_.map(pairs.size());
-    std::set<Bytes> keys;  // the type does not tell a multimap from a map, which would drop a repeated key
-    const auto add_key = [&](const Json& pair) {
-      const std::size_t before = written().size();
-      if (!add_element(type.parts[0], around, pair, 0)) return false;
-      return keys.insert(written().substr(before)).second || misfit("repeats the key of an earlier pair");
+  bool add_pairs(const TypeTree& type, const TypesAround* around, JsonView pairs) {
+    out_->map(pairs.size());
+    std::set<Bytes> keys;  // a map would drop a repeated key
+    JsonView pair;
+    const auto add_key = [&] {
+      Bytes key;
+      if (!divert(key, [&] { return add_element(type.parts[0], around, pair[0], 0); })) return false;
+      out_->encoded(key);
+      return type.is_multi || keys.insert(std::move(key)).second || misfit("repeats the key of an earlier pair");
     };
-    for (std::size_t at = 0; at < pairs.size(); ++at) {
-      const Json& pair = pairs[at];
+    JsonView::Items items(pairs);
+    for (std::size_t at = 0; items.next(pair); ++at) {
       const bool fits = pair.is_array() && pair.size() == 2
-                            ? add_key(pair) && add_element(type.parts[1], around, pair, 1)
+                            ? add_key() && add_element(type.parts[1], around, pair[1], 1)
                             : misfit("must be [key, value]");
       if (!fits) return misfit_within(fmt::format("[{}]", at));
     }
     return true;
   }
 
-  bool add_fields(const TypesAround& here, const Json& value) {
+  bool add_fields(const TypesAround& here, JsonView value, const JsonView::Fields& fields) {
     const TypeTree& type = here.type;
-    if (value.is_object() && type.kind != "tuple") return check_names(type, value) && add_object(here, value);
+    if (value.is_object() && type.kind != "tuple") return add_object(here, fields);
     std::size_t needed = type.parts.size();
     while (needed > 0 && type.parts[needed - 1].kind == "optional") --needed;
-    if (!value.is_array() || value.size() < needed || value.size() > type.parts.size()) {
+    const std::size_t size = value.size();
+    if (!value.is_array() || size < needed || size > type.parts.size()) {
       const std::string list = fmt::format("a list of its fields ({} in all), in their order", type.parts.size());
       return misfit(type.kind == "tuple" ? "must be " + list
                                          : fmt::format("must be {}, or an object; {}", list, field_names(type)));
     }
-    type.kind == "named" ? out_.map(value.size()) : out_.list(value.size());
-    for (std::size_t at = 0; at < value.size(); ++at) {
-      if (type.kind == "named") out_.text(type.parts[at].field);
-      if (!add_element(type.parts[at], &here, value, at)) return false;
+    type.kind == "named" ? out_->map(size) : out_->list(size);
+    JsonView::Items items(value);
+    JsonView element;
+    for (std::size_t at = 0; items.next(element); ++at) {
+      if (type.kind == "named") out_->text(type.parts[at].field);
+      if (!add_element(type.parts[at], &here, element, at)) return false;
     }
     return true;
   }
 
-  bool check_names(const TypeTree& type, const Json& object) {
-    for (const auto& field : object.get_ref<const Json::object_t&>()) {
-      if (std::ranges::find(type.parts, field.first, &TypeTree::field) == type.parts.end())
-        return misfit(fmt::format("has the unknown field {}; {}", shown_name(field.first), field_names(type)));
-    }
-    for (const TypeTree& part : type.parts) {
-      if (part.kind != "optional" && !object.contains(part.field))
-        return misfit(fmt::format("lacks the field {}", shown_name(part.field)));
-    }
-    return true;
-  }
-
-  bool add_object(const TypesAround& here, const Json& object) {
+  bool add_object(const TypesAround& here, const JsonView::Fields& fields) {
     const std::vector<TypeTree>& parts = here.type.parts;
-    if (here.type.kind == "named") {
-      out_.map(object.size());
-      for (const auto& [name, value] : object.get_ref<const Json::object_t&>()) {
-        out_.text(name);
-        if (!add_field(*std::ranges::find(parts, name, &TypeTree::field), &here, value)) return false;
-      }
-      return true;
+    std::vector<std::optional<JsonView>> values(parts.size());
+    for (const auto& [name, value] : fields) {
+      const auto part = std::ranges::find(parts, name, &TypeTree::field);
+      if (part == parts.end())
+        return misfit(fmt::format("has the unknown field {}; {}", shown_name(name), field_names(here.type)));
+      values[part - parts.begin()] = value;
     }
-    const Json nothing;
-    const auto value_of = [&](const TypeTree& part) -> const Json& {
-      const auto found = object.find(part.field);
-      return found == object.end() ? nothing : *found;
-    };
-    // A member whose program lacks the empty fields at the end can then decode it too.
-    std::size_t count = parts.size();
-    while (count > 0 && parts[count - 1].kind == "optional" && value_of(parts[count - 1]).is_null()) --count;
-    out_.list(count);
+    std::size_t count = 0;  // a member whose program lacks the empty fields at the end can then decode it too
+    for (std::size_t at = 0; at < parts.size(); ++at) {
+      const bool is_needed = parts[at].kind != "optional";
+      if (is_needed && !values[at]) return misfit(fmt::format("lacks the field {}", shown_name(parts[at].field)));
+      if (is_needed || !values[at].value_or(JsonView()).is_null()) count = at + 1;
+    }
+    if (here.type.kind == "named") {
+      out_->map(fields.size());
+      return std::ranges::all_of(fields, [&](const auto& field) {
+        return out_->text(field.first),
+               add_field(*std::ranges::find(parts, field.first, &TypeTree::field), &here, field.second);
+      });
+    }
+    out_->list(count);
     for (std::size_t at = 0; at < count; ++at) {
-      if (!add_field(parts[at], &here, value_of(parts[at]))) return false;
+      if (!add_field(parts[at], &here, values[at].value_or(JsonView()))) return false;
     }
     return true;
   }
 
-  const ArgumentSource& source_;
-  Bytes bytes_;
-  ValueWriter out_;  ///< what follows `bytes_`
-  unsigned depth_ = 0;
+  const ValueSource& source_;
+  unsigned depth_;
+  ValueWriter* out_;
   std::string problem_;  ///< continues a sentence about the value, such as "must be text"
   std::string path_;     ///< of the value within its argument, such as ".items[2]"
 };
 
 }  // namespace
 
-Result<Bytes> encode_argument(const detail::TypeTree& type, const Json& value, const ArgumentSource& source) {
-  return ArgumentEncoder(source).encode(type, value);
+Result<void> encode_json(const TypePlace& place, JsonView value, const ValueSource& source, ValueWriter& out) {
+  return JsonEncoder(source, place.depth, out).encode(place, value);
+}
+
+Result<Bytes> encode_json(const detail::TypeTree& type, JsonView value, const ValueSource& source) {
+  ValueWriter out;
+  return encode_json({type}, value, source, out).map([&] { return out.take(); });
+}
+
+Result<Bytes> encode_word(const detail::TypeTree& type, std::string_view word, const ValueSource& source) {
+  const Scalar scalar(type);
+  const auto parsed = JsonView::parse(word);
+  bool is_json = parsed.has_value();
+  if (scalar.kind() == Scalar::Kind::text) {
+    is_json = parsed && (parsed->is_string() || (parsed->is_null() && scalar.is_optional()) ||
+                         (parsed->is_object() && parsed->size() == 2 && (*parsed)[0].string() == "base64"));
+  } else if (!parsed && (word.starts_with('[') || word.starts_with('{'))) {
+    const std::string subject = source.subject.empty() ? fmt::format("argument {},", source.number)
+                                                       : fmt::format("{} must be JSON:", source.subject);
+    return fail(Errc::invalid_argument, fmt::format("{} {}", subject, parsed.error().message()), parsed.error());
+  } else if (scalar.kind() == Scalar::Kind::decimal || scalar.kind() == Scalar::Kind::uuid) {
+    is_json = parsed && !parsed->is_number();
+  }
+  return is_json ? encode_json(type, *parsed, source) : encode_json(type, JsonView(json(word)), source);
+}
+
+bool has_scalar(const detail::TypeTree& type, bool (*is_wanted)(const Scalar&)) {
+  return is_wanted(Scalar(type)) ||
+         std::ranges::any_of(type.parts, [&](const TypeTree& part) { return has_scalar(part, is_wanted); });
 }
 
 }  // namespace flotilla::encoding

@@ -50,14 +50,14 @@ class Builder final : public Json::json_sax_t {
   }
   bool key(std::string& name) override {
     const auto [field, is_new] = open_.back()->emplace(name, nullptr);
-    if (!is_new) repeat_ = {open_.back()->get_ptr<const Json::object_t*>(), name};
+    if (!is_new) repeats_field = true;
     next_ = &*field;
     dismantle(*next_);
     bytes_ += node_bytes;
     return true;
   }
-  const Document::Repeat& repeat() const { return repeat_; }
 
+  bool repeats_field = false;
   std::string problem;
   std::optional<std::size_t> offset;  ///< of the problem
 
@@ -84,7 +84,6 @@ class Builder final : public Json::json_sax_t {
   Json* next_;
   std::vector<Json*> open_;
   std::size_t bytes_ = 0;
-  Document::Repeat repeat_;
   const std::size_t depth_max_;
   const std::size_t bytes_max_;
 };
@@ -113,7 +112,7 @@ Result<Document> Document::from_json(std::string_view text, std::size_t depth_ma
   Document document;
   Builder builder(document.root_, depth_max, bytes_max);
   if (!Json::sax_parse(text, &builder)) return wrong_json(text, first_line, builder.offset, builder.problem);
-  document.repeat_ = builder.repeat();
+  document.repeats_field_ = builder.repeats_field;
   return document;
 }
 
@@ -122,7 +121,7 @@ std::optional<Document> Document::from_msgpack(std::string_view bytes) {
   Document document;
   Builder builder(document.root_, depth_max, SIZE_MAX);
   if (!Json::sax_parse(bytes, &builder, Json::input_format_t::msgpack)) return std::nullopt;
-  document.repeat_ = builder.repeat();
+  document.repeats_field_ = builder.repeats_field;
   return document;
 }
 

@@ -26,22 +26,13 @@ class Document {
 
   Json& root() { return root_; }
   /// Whether an object has the same field twice. The last one counts.
-  bool repeats_field() const { return repeat_.object != nullptr; }
-  /// Returns the name of that field if `value` is this object, or the last of several; otherwise nullptr.
-  const std::string* repeated_in(const Json& value) const {
-    return value.is_object() && value.get_ptr<const Json::object_t*>() == repeat_.object ? &repeat_.name : nullptr;
-  }
-
-  struct Repeat {
-    const Json::object_t* object = nullptr;
-    std::string name;
-  };
+  bool repeats_field() const { return repeats_field_; }
 
  private:
   Document() = default;
 
   Json root_;
-  Repeat repeat_;
+  bool repeats_field_ = false;
 };
 
 /// Replaces {"base64": "..."} by the bytes, also within lists and objects. Returns false if one is no valid base64.

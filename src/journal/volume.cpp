@@ -34,6 +34,8 @@ std::string used_schema_rows(const Volume& volume) {
   for (const std::string_view table : used) {
     if (const std::string* const owner = volume.schema->owner_of(table)) owners.insert(*owner);
   }
+  const auto has_notes = [&](std::string_view name) { return volume.schema->notes().meanings.tables.contains(name); };
+  if (std::ranges::any_of(owners, has_notes)) owners.insert(state::SchemaNotes::row_name);
   std::string rows;
   for (const std::string_view name : owners) Encoder(rows).bytes(name).bytes(encode(volume.schema->find(name)->stored));
   return rows;

@@ -90,7 +90,7 @@ class Files(RowsCase):
                 ('payments', good + '2,Bo,5,"1,234",no,2026-01-01', 'line 3: .*--decimal'),
                 ('payments', good + '2,Bo,1.2E+15,1,no,2026-01-01', 'line 3: .*rounded'),
                 ('payments', good + '2,Bo,1.5,1,no,2026-01-01', 'line 3: .*whole number'),
-                ('payments', good + f'2,Bo,{2**63},1,no,2026-01-01', 'line 3: value.cents must be an integer'),
+                ('payments', good + f'2,Bo,{2**63},1,no,2026-01-01', 'line 3: .*cents must be an integer'),
                 ('payments', good + '2,Bo,,1,no,2026-01-01', 'line 3: .*not optional'),
                 ('payments', good + '2,Bo,5,1,no,01/02/2026', 'line 3: .*--dates'),
                 ('payments', good + '2,Bo,5,1,no,46023', 'line 3: .*must be a date'),
@@ -143,7 +143,7 @@ class Files(RowsCase):
     def test_each_export_imports_again_to_the_same_bytes(self):
         tables = self.fill_with_awkward_rows()
         stored = {table: json.loads(self.to.http('GET', f'/tables/{table}')[1])['rows'] for table in tables}
-        for form in 'jsonl', 'csv', 'exact-csv':
+        for form in 'jsonl', 'csv', 'exact-csv', 'plain-csv':
             files = {table: self.output('export', table, '--format', form) for table in tables}
             self.start(form)
             for table, file in files.items():

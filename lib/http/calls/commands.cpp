@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "encoding/function_json.hpp"
 #include "flotilla/call_json.hpp"
 #include "flotilla/model/function_json.hpp"
 #include "http/exchange/exchange.hpp"
@@ -16,7 +17,7 @@ namespace {
 model::Function command_named(const DB& db, const std::string& name) {
   const auto found = std::ranges::lower_bound(db.commands(), name, {}, &CommandInfo::name);
   if (found == db.commands().end() || found->name != name || !found->types) return {name};
-  return {name, true, found->types->parameter_types, found->types->result_type, found->types->shape};
+  return model::Function::of(name, *found->types);
 }
 
 Result<std::vector<Bytes>> command_arguments(const Exchange& exchange, const model::Function& function) {
@@ -29,7 +30,10 @@ Result<std::vector<Bytes>> command_arguments(const Exchange& exchange, const mod
 
 Reply command_reply(const Exchange& exchange, const model::Function& function, const Bytes& result) {
   const Result<std::string> shown =
-      exchange.target.flag("typed") ? model::result_as_json(function, result) : json_result(result, function.is_typed);
+      exchange.target.flag("readable") ? model::result_as_readable_json(function, result)
+      : exchange.target.flag("typed")
+          ? model::result_as_json(function, result)
+          : json_result(encoding::result_with_own_texts(function.result_meaning, result), function.is_typed);
   if (!shown)
     return make_reply(
         Error(Errc::already_applied, "the command has taken effect, but " + shown.error().message(), shown.error()));
@@ -43,7 +47,7 @@ Reply command_reply(const Exchange& exchange, const model::Function& function, c
 asio::awaitable<void> answer_commands(Exchange& exchange) {
   const std::string& name = exchange.target.second;
   if (name.empty()) co_return co_await answer_openapi(exchange);
-  if (const auto wrong = exchange.check_parameters("typed")) co_return co_await exchange.send(*wrong);
+  if (const auto wrong = exchange.check_parameters("typed, readable")) co_return co_await exchange.send(*wrong);
   const model::Function function = command_named(exchange.db, name);
   auto arguments = command_arguments(exchange, function);
   if (!arguments) co_return co_await exchange.send(arguments.error());

@@ -19,9 +19,9 @@ class UnsentResult : public std::enable_shared_from_this<UnsentResult> {
   explicit UnsentResult(AsioStream& client) : wake_(client.get_executor()), memory_(client.stream()) {}
 
   /// Runs on a thread for queries.
-  void hear(const model::Function& function, const Result<model::Answer<>>& answer) {
+  void hear(const model::Function& function, const Result<model::Answer<>>& answer, bool is_readable) {
     try {
-      const Result<std::string> text = answer ? answer_as_json(function, *answer) : fail(answer.error());
+      const Result<std::string> text = answer ? answer_as_json(function, *answer, is_readable) : fail(answer.error());
       replace(text ? fmt::format("event: result\nid: {}\ndata: {}\n\n", answer->index.value, *text)
                    : failure_event(text.error()),
               !answer && model::is_denied(answer.error()));
@@ -85,9 +85,8 @@ asio::awaitable<void> watch_query(Exchange& exchange, WantedQuery& wanted) {
   // The handler does not own `unsent`, because its timer must not outlive this thread. `live` ends first.
   const Result<model::LiveQuery> live = exchange.db.live_query(
       wanted.function->name, std::move(wanted.args),
-      [to = unsent.get(), function = wanted.function](const Result<model::Answer<>>& answer) {
-        to->hear(*function, answer);
-      },
+      [to = unsent.get(), function = wanted.function, is_readable = wanted.is_readable](
+          const Result<model::Answer<>>& answer) { to->hear(*function, answer, is_readable); },
       wanted.options);
   if (!live) co_return co_await refuse_events(exchange, live.error());
   asio::awaitable<void> beginning = begin_events(exchange, [unsent] { unsent->end(); });

@@ -13,7 +13,8 @@ namespace flotilla::http {
 namespace {
 
 Result<WantedQuery> wanted_query(const Exchange& exchange, const model::Function& function) {
-  auto options = read_options(exchange, exchange.reads() ? "args, consistency, watch" : "consistency, watch");
+  auto options =
+      read_options(exchange, exchange.reads() ? "args, consistency, watch, readable" : "consistency, watch, readable");
   if (!options) return fail(options.error());
   if (exchange.reads() && !exchange.request.body().empty())
     return fail(Errc::invalid_argument, "GET takes the arguments in the parameter `args`. To send a body, use POST");
@@ -21,7 +22,7 @@ Result<WantedQuery> wanted_query(const Exchange& exchange, const model::Function
   auto args = model::arguments_from_json(
       function, given != exchange.target.query.end() ? given->second : exchange.request.body());
   if (!args) return fail(args.error());
-  return WantedQuery{&function, std::move(*args), std::move(*options)};
+  return WantedQuery{&function, std::move(*args), std::move(*options), exchange.target.flag("readable")};
 }
 
 asio::awaitable<Result<model::Answer<>>> run_query(DB& db, WantedQuery& wanted) {
@@ -32,10 +33,10 @@ asio::awaitable<Result<model::Answer<>>> run_query(DB& db, WantedQuery& wanted) 
 
 /// Converts in a long job, because megabytes would hold up the other clients of this thread.
 asio::awaitable<Result<std::string>> large_answer_as_json(DB& db, const model::Function& function,
-                                                          model::Answer<> answer) {
+                                                          model::Answer<> answer, bool is_readable) {
   const auto text = std::make_shared<Result<std::string>>();
-  const std::function<void()> convert = [text, function, answer = std::move(answer)] {
-    *text = answer_as_json(function, answer);
+  const std::function<void()> convert = [text, function, is_readable, answer = std::move(answer)] {
+    *text = answer_as_json(function, answer, is_readable);
   };
   const Result<void> converted = co_await async_long_read(db, convert);
   if (!converted) co_return fail(converted.error());
@@ -51,8 +52,9 @@ Reply unknown_query(const std::string& name) {
 
 }  // namespace
 
-Result<std::string> answer_as_json(const model::Function& function, const model::Answer<>& answer) {
-  const Result<std::string> result = model::result_as_json(function, answer.value);
+Result<std::string> answer_as_json(const model::Function& function, const model::Answer<>& answer, bool is_readable) {
+  const Result<std::string> result =
+      (is_readable ? model::result_as_readable_json : model::result_as_json)(function, answer.value);
   if (!result) return fail(result.error());
   return fmt::format(R"({{"result":{},"index":{}}})", *result, answer.index.value);
 }
@@ -73,10 +75,10 @@ asio::awaitable<void> answer_query(Exchange& exchange) {
   const Index index = answered->index;
   Result<std::string> text;
   if (answered->value.size() <= piece_bytes) {
-    text = answer_as_json(*function, *answered);
+    text = answer_as_json(*function, *answered, wanted->is_readable);
   } else {
     asio::awaitable<Result<std::string>> converting =
-        large_answer_as_json(exchange.db, *function, std::move(*answered));
+        large_answer_as_json(exchange.db, *function, std::move(*answered), wanted->is_readable);
     text = co_await std::move(converting);
   }
   if (!text) co_return co_await exchange.send(text.error());

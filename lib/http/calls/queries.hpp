@@ -12,10 +12,12 @@ struct WantedQuery {
   const model::Function* function = nullptr;  ///< one of Exchange::queries
   std::vector<Bytes> args;
   model::QueryOptions options;
+  bool is_readable = false;
 };
 
 /// Returns {"result":...,"index":...}, or why JSON cannot carry the result.
-Result<std::string> answer_as_json(const model::Function& function, const model::Answer<>& answer);
+Result<std::string> answer_as_json(const model::Function& function, const model::Answer<>& answer,
+                                   bool is_readable = false);
 
 /// Sends each new result as an event, until the client goes.
 asio::awaitable<void> watch_query(Exchange& exchange, WantedQuery& wanted);

@@ -38,9 +38,14 @@ std::string json_array_of(const Items& items, Describe describe) {
 }
 
 std::string function_description(const model::Function& function) {
-  return fmt::format(R"({{"name":{},"typed":{},"parameters":{},"result":{}}})", json(function.name), function.is_typed,
-                     json_array_of(function.parameters, json),
-                     function.result.empty() ? "null" : json(function.result));
+  const bool has_notes =
+      function.noted_parameters() != function.parameters || function.noted_result() != function.result;
+  const std::string meanings =
+      fmt::format(R"(,"meanings":{{"parameters":{},"result":{}}})", json_array_of(function.noted_parameters(), json),
+                  function.result.empty() ? "null" : json(function.noted_result()));
+  return fmt::format(R"({{"name":{},"typed":{},"parameters":{},"result":{}{}}})", json(function.name),
+                     function.is_typed, json_array_of(function.parameters, json),
+                     function.result.empty() ? "null" : json(function.result), has_notes ? meanings : "");
 }
 
 Reply schema_reply(const Exchange& exchange, const ReadTxn& txn) {
@@ -56,9 +61,9 @@ Reply schema_reply(const Exchange& exchange, const ReadTxn& txn) {
 
 Reply openapi_reply(const Exchange& exchange, const Result<Offer>& offer) {
   if (!offer) return make_reply(offer.error());
-  return make_reply(
-      beast::status::ok, "application/json",
-      exchange.target.flag("typed") ? typed_openapi(*offer) : plain_openapi(*offer, exchange.db.commands()));
+  return make_reply(beast::status::ok, "application/json",
+                    exchange.target.flag("typed") ? typed_openapi(*offer, exchange.target.flag("readable"))
+                                                  : plain_openapi(*offer, exchange.db.commands()));
 }
 
 Reply openapi_reply_in(const Exchange& exchange, const ReadTxn& txn) {
@@ -76,7 +81,7 @@ asio::awaitable<void> answer_schema(Exchange& exchange) {
 asio::awaitable<void> answer_openapi(Exchange& exchange) {
   Reply reply;
   if (exchange.target.flag("typed")) {
-    Result<ReadTxn> txn = co_await open_read(exchange, "consistency, typed");
+    Result<ReadTxn> txn = co_await open_read(exchange, "consistency, typed, readable");
     reply = read_reply(exchange, txn, openapi_reply_in);
   } else if (const auto wrong = exchange.check_parameters("typed")) {
     reply = make_reply(*wrong);

@@ -61,7 +61,10 @@ void leave_out_refused(Json& parts, const Offer& offer) {
 
 class OpenApi {
  public:
-  explicit OpenApi(const Offer& offer) : document_(Json::parse(openapi_text)), paths_(document_["paths"]) {
+  explicit OpenApi(const Offer& offer, bool is_readable = false)
+      : output_(is_readable ? ValueUse::readable : ValueUse::stored),
+        document_(Json::parse(openapi_text)),
+        paths_(document_["paths"]) {
     leave_out_refused(paths_, offer);
     for (Json& path : paths_) {
       leave_out_refused(path, offer);
@@ -90,17 +93,19 @@ class OpenApi {
     Json& post = add_command(command.name);
     if (!command.is_typed) return;
     post["parameters"].push_back(reference_to("parameters", "always_typed"));
+    require_style(post);
     add_types(post, command, "command_");
   }
 
   void add_table(const model::RecordedTable& table) {
     const Json described = Json::parse(table.description());
+    const Json types = described.value("meanings", described);
     const std::string owner = "table_" + table.name();
     Json row = document_["components"]["schemas"]["TypedRow"];
     row.erase("description");
-    row["properties"]["key"] = schema_of_type(described["key"], owner);
-    Json& value = row["properties"]["value"] = schema_of_type(described["row"], owner);
-    if (const Json& previous = described["previous_row"]; previous.is_string())
+    row["properties"]["key"] = schema_of_type(types["key"], owner);
+    Json& value = row["properties"]["value"] = schema_of_type(types["row"], owner);
+    if (const Json& previous = types["previous_row"]; previous.is_string())
       value = any_of_schemas({value, schema_of_type(previous, owner)});
     row["required"].push_back("value");
     row = add_component(document_, owner + "_row", std::move(row));
@@ -117,6 +122,7 @@ class OpenApi {
     }
     if (index["schema"].contains("enum")) list["parameters"].push_back(std::move(index));
     answer_schema_of(list)["properties"]["rows"]["items"] = row;
+    require_style(list);
     leave_out_streams(list, "A page of rows.");
 
     Json& get = copy_operation("/tables/{table}/{key}", path + "/{key}", "get", "get_row_" + table.name(),
@@ -125,10 +131,18 @@ class OpenApi {
     get["responses"].erase("304");
     get["responses"]["200"]["content"].erase("application/octet-stream");
     answer_schema_of(get) = row;
+    require_style(get);
   }
 
  private:
-  Json schema_of_type(const std::string& type, const std::string& owner) { return type_schema(document_, type, owner); }
+  Json schema_of_type(const std::string& type, const std::string& owner) {
+    return type_schema(document_, type, owner, output_);
+  }
+  void require_style(Json& operation) const {
+    if (output_ != ValueUse::readable) return;
+    std::erase(operation["parameters"].get_ref<Json::array_t&>(), reference_to("parameters", "readable"));
+    operation["parameters"].push_back(reference_to("parameters", "always_readable"));
+  }
 
   Json& copy_operation(const char* general, const std::string& path, const char* method, std::string id,
                        std::string summary) {
@@ -148,13 +162,14 @@ class OpenApi {
   void add_types(Json& post, const model::Function& function, const std::string& prefix) {
     const std::string owner = prefix + function.name;
     Json parameters = Json::array();
-    for (const std::string& type : function.parameters) parameters.push_back(schema_of_type(type, owner));
+    for (const std::string& type : function.noted_parameters())
+      parameters.push_back(type_schema(document_, type, owner, ValueUse::argument));
     post["requestBody"]["required"] = !parameters.empty();
     body_schema(post) = detail::takes_one_structure(function)
                             ? any_of_schemas({parameters[0], tuple_schema(parameters)})
                             : tuple_schema(parameters);
     answer_schema_of(post)["properties"]["result"] =
-        function.result.empty() ? Json{{"type", "null"}} : schema_of_type(function.result, owner);
+        function.result.empty() ? Json{{"type", "null"}} : schema_of_type(function.noted_result(), owner);
   }
 
   void add_query(const model::Function& query) {
@@ -167,6 +182,8 @@ class OpenApi {
     if (query.is_typed) add_types(post, query, "query_");
     get["responses"] = post["responses"];
     post["parameters"] = parameter_references({"consistency"});
+    require_style(get);
+    require_style(post);
     leave_out_streams(post, "The result.");
     if (query.parameters.empty()) return;
     Json args = document_["components"]["parameters"]["args"];
@@ -175,6 +192,7 @@ class OpenApi {
     std::replace(get["parameters"].begin(), get["parameters"].end(), reference_to("parameters", "args"), args);
   }
 
+  const ValueUse output_;
   Json document_;
   Json& paths_;
 };
@@ -190,8 +208,8 @@ std::string plain_openapi(const Offer& offer, const std::vector<CommandInfo>& al
   return document.text();
 }
 
-std::string typed_openapi(const Offer& offer) {
-  OpenApi document(offer);
+std::string typed_openapi(const Offer& offer, bool is_readable) {
+  OpenApi document(offer, is_readable);
   for (const model::Function& command : offer.functions.commands) document.add_typed_command(command);
   for (const model::RecordedTable& table : offer.tables) document.add_table(table);
   return document.text();

@@ -20,6 +20,6 @@ struct Offer {
 
 /// Has commands without the parameter `typed`, as `all` describes them, and no tables.
 std::string plain_openapi(const Offer& offer, const std::vector<CommandInfo>& all);
-std::string typed_openapi(const Offer& offer);
+std::string typed_openapi(const Offer& offer, bool is_readable);
 
 }  // namespace flotilla::http

@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "flotilla/model/type_tree.hpp"
+#include "encoding/scalar.hpp"
 
 namespace flotilla::http {
 namespace {
@@ -16,11 +16,56 @@ Json array_schema(Json items) {
   return {{"type", "array"}, {"items", std::move(items)}};
 }
 
+/// Describes the string that stands for such a value; null if there is none.
+Json string_schema(const encoding::Scalar& scalar) {
+  using Kind = encoding::Scalar::Kind;
+  const auto with = [](const char* name, Json value) { return Json{{"type", "string"}, {name, std::move(value)}}; };
+  Json names = Json::array();
+  for (const auto& name : scalar.type().names) names.push_back(name.second);
+  switch (scalar.kind()) {
+    case Kind::integer: return scalar.bits() == 64 ? with("pattern", "^-?[0-9]+$") : Json();
+    case Kind::fraction: return with("enum", {"NaN", "Infinity", "-Infinity"});
+    case Kind::enumeration: return with("enum", names);
+    case Kind::decimal:
+      return with("pattern", fmt::format(R"(^-?[0-9]+(\.[0-9]{{0,{}}})?$)", scalar.type().scale.value_or(0)));
+    case Kind::date:
+    case Kind::time: return with("format", scalar.tick() % encoding::day_nanoseconds == 0 ? "date" : "date-time");
+    case Kind::duration: return with("format", "duration");
+    case Kind::uuid: return with("format", "uuid");
+    default: return {};
+  }
+}
+
+/// Says what a stored number stands for; empty if for nothing else.
+std::string meaning_of_number(const detail::TypeTree& type) {
+  if (type.kind == "date") return "A date, such as 20261231.";
+  if (type.is_wrapped_number())
+    return fmt::format("Units of {} s{}.", type.number, type.kind == "time" ? " since 1970" : "");
+  std::string names;
+  for (const auto& [number, name] : type.names)
+    names += fmt::format("{}{}: {}", names.empty() ? "" : ", ", number, name);
+  return names;
+}
+
 class SchemaWriter {
  public:
-  SchemaWriter(Json& document, const std::string& owner) : document_(document), owner_(owner) {}
+  SchemaWriter(Json& document, const std::string& owner, ValueUse use)
+      : document_(document), owner_(owner), use_(use) {}
 
   Json describe(const detail::TypeTree& type, const detail::TypesAround* around) {
+    const encoding::Scalar scalar(type);
+    Json text = scalar.is_optional() ? Json() : string_schema(scalar);
+    if (text.is_null()) return describe_stored(type, around);
+    const bool is_number =
+        scalar.kind() == encoding::Scalar::Kind::integer || scalar.kind() == encoding::Scalar::Kind::fraction;
+    if (type.scale || type.is_uuid || (use_ == ValueUse::readable && !is_number)) return text;
+    Json stored = describe_stored(type.is_wrapped_number() ? type.parts[0] : type, around);
+    if (const std::string meaning = meaning_of_number(type); !meaning.empty()) stored["description"] = meaning;
+    return use_ == ValueUse::stored ? stored : any_of_schemas({stored, text});
+  }
+
+ private:
+  Json describe_stored(const detail::TypeTree& type, const detail::TypesAround* around) {
     const std::string_view kind = type.kind;
     if (type.is_integer()) return {{"type", "integer"}, {"minimum", type.least()}, {"maximum", type.largest()}};
     if (kind == "bool") return {{"type", "boolean"}};
@@ -30,7 +75,6 @@ class SchemaWriter {
     if (type.has_fields()) return describe_fields({type, around});
     Json parts = Json::array();
     for (const detail::TypeTree& part : type.parts) parts.push_back(describe(part, around));
-    if (type.is_wrapped_number()) return parts[0];
     if (kind == "optional") return any_of_schemas({parts[0], Json{{"type", "null"}}});
     if (kind == "map") return describe_map(type.parts[0], parts);
     if (kind == "variant") {
@@ -43,7 +87,6 @@ class SchemaWriter {
     return list;
   }
 
- private:
   static Json describe_map(const detail::TypeTree& key, const Json& pair) {
     Json pairs = array_schema(tuple_schema(pair));
     if (!key.is_integer() && key.kind != "text") return pairs;
@@ -76,6 +119,7 @@ class SchemaWriter {
 
   Json& document_;
   const std::string& owner_;
+  const ValueUse use_;
   std::map<const detail::TypeTree*, Json> references_;  ///< to the structures that contain themselves
 };
 
@@ -107,9 +151,9 @@ Json add_component(Json& document, std::string name, Json schema) {
   return reference_to("schemas", free);
 }
 
-Json type_schema(Json& document, std::string_view type, const std::string& owner) {
+Json type_schema(Json& document, std::string_view type, const std::string& owner, ValueUse use) {
   const auto parsed = detail::TypeTree::parse(type);
-  return parsed ? SchemaWriter(document, owner).describe(*parsed, nullptr) : Json::object();
+  return parsed ? SchemaWriter(document, owner, use).describe(*parsed, nullptr) : Json::object();
 }
 
 }  // namespace flotilla::http

@@ -9,6 +9,9 @@
 
 namespace flotilla::http {
 
+/// An argument may have the form of either output.
+enum class ValueUse : std::uint8_t { stored, readable, argument };
+
 using encoding::Json;
 
 /// `kind` is a part of the components, such as "schemas".
@@ -21,6 +24,6 @@ Json tuple_schema(Json schemas);
 Json add_component(Json& document, std::string name, Json schema);
 
 /// Describes a type, which is given as its text. A structure that contains itself becomes a component, named after `owner`.
-Json type_schema(Json& document, std::string_view type, const std::string& owner);
+Json type_schema(Json& document, std::string_view type, const std::string& owner, ValueUse use = ValueUse::stored);
 
 }  // namespace flotilla::http

@@ -66,7 +66,7 @@ asio::awaitable<void> list_rows(Exchange& exchange) {
     limit = SIZE_MAX;
   }
   const std::string_view parameters =
-      target.flag("typed") ? "consistency, from, to, prefix, limit, reverse, watch, typed, key, index, next"
+      target.flag("typed") ? "consistency, from, to, prefix, limit, reverse, watch, typed, key, index, next, readable"
                            : "consistency, from, to, prefix, limit, reverse, watch, typed";
   Result<ReadTxn> opened = co_await open_read(exchange, parameters);
   const auto held = exchange.listings.hold(std::move(opened));
@@ -171,8 +171,9 @@ asio::awaitable<void> answer_rows(Exchange& exchange) {
     co_return co_await exchange.send(
         Error(Errc::invalid_argument, "the key is empty. To list the table, leave out the last slash"));
   }
+  const char* const known = target.flag("typed") ? "consistency, typed, readable" : "consistency, typed";
   const ReplyOf one_row = target.flag("typed") ? typed_row_of : value_of;
-  co_await read_and_send(exchange, one_row, "consistency, typed");
+  co_await read_and_send(exchange, one_row, known);
 }
 
 asio::awaitable<void> answer_change(Exchange& exchange) {

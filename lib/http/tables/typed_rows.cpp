@@ -69,7 +69,7 @@ Result<TypedRows> select_typed(const ReadTxn& txn, const Target& target, bool is
     return fail(Errc::invalid_argument, "the path and the query both have a key. Use only one");
   const auto range = table->select(key, index);
   if (!range) return fail(range.error());
-  TypedRows rows{*table, *range};
+  TypedRows rows{table->readable(target.flag("readable")), *range};
   if (const auto prefix = target.value("prefix")) {
     if (!table->has_text_keys() || range->is_index)
       return fail(Errc::invalid_argument, "with `typed`, `prefix` is only for a table whose keys are texts. Use `key`");

@@ -25,7 +25,8 @@ std::string typed_change(DB& db, model::RecordedTable& table, const Event& event
   if (shown.error.empty()) return shown.object();
   const Result<ReadTxn> txn = db.read();
   const auto newer = txn ? typed_table(*txn, table.name()) : fail(txn.error());
-  if (newer && newer->json(event.key, row).error.empty()) table = *newer;
+  if (newer && newer->json(event.key, row).error.empty())
+    table = newer->readable(table.style() == detail::JsonStyle::readable);
   return table.json(event.key, row).object();
 }
 
@@ -223,7 +224,7 @@ asio::awaitable<void> watch(Exchange& exchange) {
   {
     const bool is_typed = exchange.target.flag("typed");
     const std::string_view parameters =
-        is_typed ? "watch, prefix, from, consistency, typed, key" : "watch, prefix, from, consistency, typed";
+        is_typed ? "watch, prefix, from, consistency, typed, key, readable" : "watch, prefix, from, consistency, typed";
     const Result<ReadTxn> current = co_await open_read(exchange, parameters);
     if (!current) co_return co_await refuse_events(exchange, current.error());
     if (is_typed) {

@@ -16,9 +16,10 @@ Text = str | bytes | bytearray | memoryview
 
 
 class Calls:
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: Cluster, readable: bool) -> None:
         self.cluster = cluster
-        self._tables = Tables(cluster)
+        self._style: Parameters = {"readable": ""} if readable else {}
+        self._tables = Tables(cluster, self._style)
 
     async def call(self, name: str, *args: object, request_id: str | None = None,
                    timeout: Timeout | None = None) -> Any:
@@ -27,13 +28,14 @@ class Calls:
         After OutcomeUnknown, repeat the call with the `request_id` of that exception. Pass an id of your own if the
         call may be interrupted or cancelled, or if another process may repeat it.
         """
-        request = Request("POST", path_of("commands", name), {"typed": ""}, _json.encode(args), _id(request_id))
+        parameters: Parameters = {"typed": "", **self._style}
+        request = Request("POST", path_of("commands", name), parameters, _json.encode(args), _id(request_id))
         return (await self.cluster.ask(request, self.cluster.search(timeout))).json()["result"]
 
     async def query(self, name: str, *args: object, consistency: Consistency = "linearizable",
                     timeout: Timeout | None = None) -> Any:
         """Runs a query, and returns its result. A number as `consistency` is a log entry that the query must see."""
-        request = Request("POST", path_of("queries", name), _reading(consistency), _json.encode(args))
+        request = Request("POST", path_of("queries", name), _reading(consistency) | self._style, _json.encode(args))
         return (await self.cluster.ask(request, self.cluster.search(timeout))).json()["result"]
 
     def live(self, name: str, *args: object, consistency: Consistency = "linearizable") -> Source[Answer]:
@@ -42,7 +44,7 @@ class Calls:
         If a run of the query fails, the iterator raises that Error. If no member serves it for the client's timeout,
         it raises Unavailable. In both cases, you can go on iterating.
         """
-        parameters: Parameters = {**_reading(consistency), "watch": ""}
+        parameters: Parameters = {**_reading(consistency), **self._style, "watch": ""}
         return LiveQuery(self.cluster, Request("POST", path_of("queries", name), parameters, _json.encode(args)))
 
     async def get(self, table: str, key: object, *, typed: bool | None = None,

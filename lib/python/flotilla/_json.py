@@ -1,9 +1,12 @@
 """Python's values in the JSON of the HTTP server. A value that would arrive as another one is refused."""
 import base64
 import dataclasses
+import datetime
+import decimal
 import enum
 import json
 import math
+import uuid
 from collections.abc import Mapping, Set
 from typing import Any
 
@@ -39,6 +42,8 @@ def plain(value: object, depth: int = 0) -> object:
         raise ValueError(f"the number {value} has more than 64 bits, so a member would round it")
     if value is None or isinstance(value, (str, int, float)):
         return value
+    if isinstance(value, (datetime.date, datetime.timedelta, decimal.Decimal, uuid.UUID)):
+        return _text(value)
     if isinstance(value, BYTES):
         return {"base64": base64.b64encode(bytes(value)).decode()}
     if isinstance(value, (list, tuple)):
@@ -50,6 +55,14 @@ def plain(value: object, depth: int = 0) -> object:
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return _object({field.name: getattr(value, field.name) for field in dataclasses.fields(value)}, depth)
     raise TypeError(f"a {type(value).__name__} cannot be sent. Convert it to a number, a str, bytes, a list or a dict")
+
+
+def _text(value: datetime.date | datetime.timedelta | decimal.Decimal | uuid.UUID) -> str:
+    if isinstance(value, datetime.datetime):
+        if value.utcoffset() is None:
+            raise ValueError(f"the datetime {value} has no time zone. Give it one, such as tzinfo=datetime.UTC")
+        return value.astimezone(datetime.timezone.utc).isoformat()
+    return str(value)
 
 
 def _object(fields: Mapping[object, object], depth: int) -> dict[str, object]:

@@ -56,7 +56,8 @@ class View:
 class Tables:
     """Remembers the types of keys, which never change. It asks again for other tables, which may be recorded later."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: Cluster, style: Parameters) -> None:
+        self._style = style
         self._cluster = cluster
         self._key_types: dict[tuple[str, str | None], str] = {}
 
@@ -75,7 +76,7 @@ class Tables:
             parameters[name] = _word_of(key, key_type or "") if typed else _json.to_bytes(key)
         if selection.index is not None:
             parameters["index"] = selection.index
-        return View(path, {**parameters, "typed": ""} if typed else parameters)
+        return View(path, {**parameters, **self._style, "typed": ""} if typed else parameters)
 
     async def _read_schema(self, selection: Selection, search: Search) -> None:
         consistency = selection.parameters.get("consistency", "linearizable")
@@ -88,6 +89,6 @@ class Tables:
 def _word_of(key: object, key_type: str) -> bytes:
     """A text that stands alone has no quotes. In an array, a member cannot take it for JSON, whatever it contains."""
     if key_type == "text":
-        return _json.to_bytes(key)
+        return _json.to_bytes(key if isinstance(key, _json.BYTES) else _json.plain(key))
     is_one_part = isinstance(key, _json.BYTES) or not isinstance(_json.plain(key), (list, dict))
     return _json.encode([key] if is_one_part and key_type.startswith(("struct", "tuple", "named")) else key)

@@ -102,8 +102,8 @@ class Client:
     """
 
     def __init__(self, addresses: str | Iterable[str], token: str | None = None, timeout: Timeout = 10, *,
-                 tls: ssl.SSLContext | None = None) -> None:
-        self._calls = Calls(Cluster(AsyncioNetwork(), addresses, token, timeout, tls))
+                 tls: ssl.SSLContext | None = None, readable: bool = False) -> None:
+        self._calls = Calls(Cluster(AsyncioNetwork(), addresses, token, timeout, tls), readable)
         self._streams: weakref.WeakSet[Stream[Any]] = weakref.WeakSet()
 
     call = _awaiting(Calls.call)

@@ -87,11 +87,12 @@ class Client:
 
     `addresses` are "HOST:PORT" or URLs. With "https://", the system's authorities must have signed the certificates.
     `tls` names others, and makes all addresses use TLS. `timeout` limits each call with all its attempts, in seconds.
+    With `readable`, results have the names of enumerators, and dates and times in ISO 8601.
     """
 
     def __init__(self, addresses: str | Iterable[str], token: str | None = None, timeout: Timeout = 10, *,
-                 tls: ssl.SSLContext | None = None) -> None:
-        self._calls = Calls(Cluster(BlockingNetwork(), addresses, token, timeout, tls))
+                 tls: ssl.SSLContext | None = None, readable: bool = False) -> None:
+        self._calls = Calls(Cluster(BlockingNetwork(), addresses, token, timeout, tls), readable)
         self._streams: weakref.WeakValueDictionary[int, Stream[Any]] = weakref.WeakValueDictionary()
 
     call = _blocking(Calls.call)

@@ -41,6 +41,7 @@ asio::awaitable<void> handlers::call_other(Session& session, const Words& words)
   } catch (const Refusal& refusal) {
     co_return session.connection.refuse(refusal.text);
   }
+  if (known->types) result = encoding::result_with_own_texts(known->types->result_meaning, result);
   Writer out;
   if (!known->types) {
     out.bulk(result);

@@ -16,6 +16,7 @@
 #include "cli/online/calls.hpp"
 #include "cli/online/row_change.hpp"
 #include "cli/online/typed_rows.hpp"
+#include "encoding/function_json.hpp"
 #include "flotilla/call_json.hpp"
 #include "flotilla/cause.hpp"
 #include "flotilla/model/declaration.hpp"
@@ -68,6 +69,7 @@ struct DataWords {
   bool json = false;
   bool raw = false;
   bool typed = false;
+  bool readable = false;
   std::optional<KeyType> key_type;
 
   Consistency consistency() const { return local ? Consistency::local : Consistency::linearizable; }
@@ -147,8 +149,12 @@ int run_call(const DataWords& words) {
   if (!arguments) return refuse(arguments.error());
   const auto result = run_command(*client, words, words.key, *arguments);
   if (!result) return refuse(result.error());
-  if (!words.typed) return print_result(words, *result, command.is_typed), Exit::done;
-  const auto shown = model::result_as_json(command, *result);
+  if (!words.typed && !words.readable) {
+    print_result(words, words.raw ? *result : encoding::result_with_own_texts(command.result_meaning, *result),
+                 command.is_typed);
+    return Exit::done;
+  }
+  const auto shown = (words.readable ? model::result_as_readable_json : model::result_as_json)(command, *result);
   if (!shown)
     return refuse(Error(Errc::already_applied, "the command has taken effect, but " + shown.error().message()));
   print(stdout, without_controls(*shown) + "\n");
@@ -160,7 +166,7 @@ Result<std::optional<model::RecordedTable>> types_of(const DataWords& words, Cli
   if (words.key_type || words.typed || words.table.empty()) return std::nullopt;
   const auto tables = tables_with_types(client, words.table, words.consistency());
   if (!tables) return fail(tables.error());
-  return tables->empty() ? std::nullopt : std::optional(tables->front());
+  return tables->empty() ? std::nullopt : std::optional(tables->front().readable(words.readable));
 }
 
 int missing(const DataWords& words, bool is_recorded = false) {
@@ -309,6 +315,7 @@ void add_data(Program& program) {
         .add_option_function<std::string>("--key-type", set_type,
                                           "the parts of the key of a TableOf: string, i8 to i64, or u8 to u64")
         ->option_text("TYPE,...");
+    part.verb.add_flag("--readable", part.words.readable, readable_help);
     return part.verb.add_flag("--typed", part.words.typed,
                               "print the values of a TableOf as JSON. Not for strings, which are stored as they are");
   };
@@ -332,6 +339,7 @@ void add_data(Program& program) {
   const Part call = add_writer("call", "run a command, and print its result", run_call);
   add_name_and_arguments(call.verb, "command", true, call.words.key, call.words.arguments);
   add_output(call);
+  call.verb.add_flag("--readable", call.words.readable, readable_help)->excludes("--raw");
   call.verb.add_flag("--typed", call.words.typed, "print the result as JSON with the names of its fields")
       ->excludes("--raw");
 

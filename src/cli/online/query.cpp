@@ -13,6 +13,7 @@
 #include "cli/common/bytes.hpp"
 #include "cli/common/connection.hpp"
 #include "cli/online/calls.hpp"
+#include "cli/online/typed_rows.hpp"
 #include "flotilla/model/function_json.hpp"
 #include "flotilla/model/query.hpp"
 #include "flotilla/model/tokens.hpp"
@@ -41,6 +42,7 @@ struct QueryWords {
   bool local = false;
   bool watch = false;
   bool json = false;
+  bool readable = false;
 };
 
 int list_queries(const std::vector<model::Function>& queries) {
@@ -55,7 +57,9 @@ int list_queries(const std::vector<model::Function>& queries) {
 }
 
 int print_answer(const QueryWords& words, const model::Function& query, const Result<model::Answer<>>& answer) {
-  const Result<std::string> shown = answer ? model::result_as_json(query, answer->value) : fail(answer.error());
+  const Result<std::string> shown =
+      answer ? (words.readable ? model::result_as_readable_json : model::result_as_json)(query, answer->value)
+             : fail(answer.error());
   if (!shown) return refuse(shown.error());
   const std::string line =
       words.json ? fmt::format(R"({{"result":{},"index":{}}})", *shown, answer->index.value) : *shown;
@@ -108,6 +112,7 @@ void add_query(Program& program) {
   add_connection(verb, words.connection);
   add_name_and_arguments(verb, "query", false, words.name, words.arguments);
   verb.add_flag("--local", words.local, "read what the member knows, which may be old. This works without a majority");
+  verb.add_flag("--readable", words.readable, readable_help);
   verb.add_flag("--watch", words.watch, "print the result again whenever it changes");
   verb.add_flag("--json", words.json,
                 "print an object with the result, and the index of the last log entry that it includes");

@@ -19,19 +19,23 @@ Result<model::RecordedTable> types_for_correction(Client& client, const std::str
   return types ? model::RecordedTable::make(table, types->value) : fail(types.error());
 }
 
-Result<Bytes> key_for_correction(const model::RecordedTable& table, const std::string& word) {
+Result<Bytes> key_for_correction(const model::RecordedTable& table, const std::string& word, bool is_stored) {
   const auto range = table.select(word);
   if (!range) return fail(range.error());
   auto key = range->is_one_row ? table.key_type().value_of_key(range->low) : std::nullopt;
+  // A row with an impossible key can be removed, but not stored.
+  const auto checked = key && is_stored && word.find(encoding::stored_mark) == std::string::npos
+                           ? encoding::encode_word(table.key_type(), table.json(range->low, std::nullopt).key,
+                                                   {.subject = "the key", .needs_names = true})
+                           : Bytes();
+  if (!checked) return fail(checked.error());
   if (key) return std::move(*key);
   return fail(Errc::invalid_argument, "the key lacks parts. `flotilla ls` lists the rows that begin with these");
 }
 
 Result<Bytes> row_for_correction(const model::RecordedTable& table, const std::string& word) {
   if (table.has_text_rows()) return word;
-  auto json = encoding::Document::from_json(word, encoding::arguments_depth_max);
-  if (!json) return fail(Errc::invalid_argument, "the row must be JSON: " + json.error().message());
-  return encoding::encode_argument(table.row_type(), json->root(), {.document = &*json, .subject = "the row"})
+  return encoding::encode_word(table.row_type(), word, {.subject = "the row", .needs_names = true})
       .map([&](const Bytes& row) { return table.tagged(row); });
 }
 
@@ -46,7 +50,7 @@ Result<RowChange> RowChange::of(Client& client, const std::string& table, const 
     return row ? RowChange{"put", {table, key, *row}} : RowChange{"remove", {table, key}};
   const auto types = types_for_correction(client, table);
   if (!types) return fail(types.error());
-  const auto encoded_key = key_for_correction(*types, key);
+  const auto encoded_key = key_for_correction(*types, key, row.has_value());
   if (!encoded_key) return fail(encoded_key.error());
   if (!row) return RowChange{command, {*encoded_key}, true};
   return row_for_correction(*types, *row).map([&](const Bytes& encoded_row) {

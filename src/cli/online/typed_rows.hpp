@@ -10,6 +10,8 @@
 
 namespace flotilla::cli {
 
+inline constexpr auto readable_help = "print the names of enumerators, and dates and times in ISO 8601";
+
 /// Like model::recorded_tables(), but a member of version 1.0 has none.
 Result<std::vector<model::RecordedTable>> tables_with_types(Client& client, std::string_view only,
                                                             Consistency consistency);

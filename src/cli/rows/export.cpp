@@ -5,6 +5,7 @@
 #include <mutex>
 
 #include "base/printable.hpp"
+#include "cli/common/bytes.hpp"
 #include "cli/common/connection.hpp"
 #include "cli/common/pipes.hpp"
 #include "cli/rows/targets.hpp"
@@ -23,7 +24,7 @@ constexpr auto export_details = R"(  flotilla export users users.csv
   flotilla export --all all.jsonl
 
 The rows are those of one moment, and `flotilla import` stores the same bytes again. In the format csv, a text that a spreadsheet
-would run as a formula gets an apostrophe. Other programs want exact-csv. docs/import.md describes the formats.
+would run as a formula gets an apostrophe. Databases and pandas read plain-csv. docs/import.md describes the formats.
 
 --all leaves out indexes, tokens, timers and the data of the Redis server, so it is no backup.
 
@@ -34,8 +35,21 @@ struct ExportWords {
   std::string table;
   std::string file;
   std::optional<RowFormat> format;
+  std::string null;
   bool all = false;
+  bool readable = false;
 };
+
+/// Keeps only the ends of lines and tabs among the control characters.
+std::string for_terminal(std::string_view text) {
+  std::string shown;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const auto byte = static_cast<unsigned char>(text[at]);
+    const bool is_harmless = byte >= ' ' || byte == '\n' || byte == '\t' || text.substr(at).starts_with("\r\n");
+    shown += is_harmless ? std::string(1, text[at]) : fmt::format("\\u{:04x}", byte);
+  }
+  return without_controls(shown);
+}
 
 class Export {
  public:
@@ -71,9 +85,13 @@ class Export {
   void begin_table(std::string_view table) {
     table_ = table;
     const model::RecordedTable* const recorded = kinds_.find(table);
-    const detail::rows::Writing how{words_.format.value_or(RowFormat::json_lines),
-                                    recorded == nullptr ? std::nullopt : std::optional(*recorded),
-                                    words_.all ? table_ : "", kinds_.has_duplicates(table)};
+    const detail::rows::Writing how{
+        words_.format.value_or(RowFormat::json_lines),
+        recorded == nullptr ? std::nullopt : std::optional(recorded->readable(words_.readable)),
+        words_.all ? table_ : "",
+        kinds_.has_duplicates(table),
+        words_.null,
+        remark_on_rows};
     writer_ = words_.all && is_left_out(table) ? nullptr : begin_writing(how, text_);
   }
 
@@ -86,8 +104,8 @@ class Export {
       if (auto written = writer_(event.key, event.value, text_); !written) return written;
       ++rows_;
     }
-    if (!file_.is_terminal()) progress_.show(rows_);
-    return file_.write(std::exchange(text_, {}));
+    file_.is_terminal() ? void(text_ = for_terminal(text_)) : progress_.show(rows_);
+    return file_.write(text_).map([this] { text_.clear(); });
   }
 
   void hear(const ClientNews& news) {
@@ -148,6 +166,9 @@ Result<std::string> export_to(const ExportWords& words, const OpenFile& file) {
     return fail(Errc::overloaded, "the schema has changed during the export, so do not use it. Export again");
   if (kinds->has_duplicates(words.table) && words.format != RowFormat::json_lines)
     *summary += "To create such a table again, import with --duplicates.\n";
+  if (!words.null.empty()) *summary += "An import needs the same --null.\n";
+  if (words.format == RowFormat::json_lines && words.file.ends_with(".json"))
+    *summary += "It has one JSON object per line. `jq -s .` makes an array of them.\n";
   return summary;
 }
 
@@ -178,8 +199,9 @@ int run_export(ExportWords& words) {
   if (words.all && words.file.empty()) words.file = std::exchange(words.table, "");
   if (words.file.empty()) words.file = "-";
   const std::string ending = detail::in_lowercase(std::filesystem::path(words.file).extension().string());
-  if (!words.format && (ending == ".tsv" || ending == ".tab" || ending == ".ods" || ending.starts_with(".xls") ||
-                        ending == ".gz" || ending == ".zst"))
+  if (!words.format &&
+      (ending == ".tsv" || ending == ".tab" || ending == ".ods" || ending.starts_with(".xls") || ending == ".gz" ||
+       ending == ".zst" || ending == ".parquet" || ending == ".sql" || ending == ".sqlite"))
     return refuse(
         Error(Errc::invalid_argument, fmt::format("export writes no {} file. Use .csv or .jsonl, or a pipe", ending)));
   if (!words.format) words.format = ending == ".csv" ? RowFormat::csv : RowFormat::json_lines;
@@ -187,6 +209,10 @@ int run_export(ExportWords& words) {
     print(stderr, "Name one table, or use --all with JSON lines.\n`flotilla export --help` explains the usage.\n");
     return Exit::wrong_usage;
   }
+  if (!words.null.empty() &&
+      (words.format != RowFormat::plain_csv || words.null.find_first_of("\",\r\n") != std::string::npos))
+    return refuse(Error(Errc::invalid_argument,
+                        "--null needs --format plain-csv, and a text without quotes, commas or line breaks"));
   const bool to_pipe = is_pipe(words.file);
   const auto summary =
       to_pipe ? OpenFile::open(words.file, "we").and_then([&](const OpenFile& pipe) { return export_to(words, pipe); })
@@ -204,7 +230,11 @@ void add_export(Program& program) {
   verb.add_option("TABLE", words.table, "the table, unless you use --all");
   add_path(verb, "FILE", words.file, "a new file. Default: standard output")->required(false);
   verb.add_flag("--all", words.all, "all tables, as JSON lines that name their table");
-  add_row_format(verb, words.format, "csv if FILE ends in .csv, and else jsonl");
+  add_row_format(verb, words.format, false,
+                 "jsonl, csv (for spreadsheets), plain-csv (for databases) or exact-csv. Default: csv if FILE ends in "
+                 ".csv, and else jsonl");
+  verb.add_flag("--readable", words.readable, "write the names of enumerators, and ISO 8601, as plain-csv always does");
+  verb.add_option("--null", words.null, "what plain-csv has for no value. Default: an empty cell")->option_text("TEXT");
   add_connection(verb, words.connection);
 }
 

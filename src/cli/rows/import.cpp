@@ -37,10 +37,6 @@ struct LoadWords {
   std::string option_for_text;  ///< one that was given, and that an LMDB environment cannot use
 };
 
-void remark_on_input(const std::string& sentence) {
-  print(stderr, printable(sentence) + "\n");
-}
-
 Result<void> load_text(const LoadWords& words, const TableKinds& kinds, RowLoader& loader) {
   const auto file = OpenFile::open(words.file, "re");
   if (!file) return fail(file.error());
@@ -48,7 +44,7 @@ Result<void> load_text(const LoadWords& words, const TableKinds& kinds, RowLoade
   const std::uint64_t size = words.file == "-" ? 0 : std::filesystem::file_size(words.file, unknown);
   detail::rows::Reading how = words.reading;
   how.recorded = kinds.recorded;
-  how.remark = remark_on_input;
+  how.remark = remark_on_rows;
   how.is_pipe = is_pipe(words.file);
   RowProgress progress;
   std::uint64_t bytes = 0;
@@ -78,14 +74,14 @@ Result<void> load_lmdb(const LoadWords& words, const TableKinds& kinds, RowLoade
           return fail(Errc::invalid_argument,
                       fmt::format("{} is a declared table here, which takes no raw pairs", in_quotes(name)));
         if (table.has_other_order && !loader.targets().contains(name))
-          remark_on_input(
+          remark_on_rows(
               fmt::format("{} was sorted by integers or in reverse. Here it keeps its bytes, and is sorted by them.",
                           in_quotes(name)));
         progress.show(loader.read().rows);
         return loader.add({loader.read().rows + 1, name, table.has_duplicates, Bytes(pair.first), Bytes(pair.second)});
       });
   if (loaded && !has_used_table)
-    remark_on_input("Each database keeps its name. TABLE is for the unnamed one, which has no pairs.");
+    remark_on_rows("Each database keeps its name. TABLE is for the unnamed one, which has no pairs.");
   return loaded;
 }
 
@@ -121,6 +117,11 @@ int run_load(LoadWords& words) {
           table.empty() ? ImportTarget() : ImportTarget::of(*client, *kinds, table, words.has_duplicates);
       !target && (target.error() != Errc::unknown_command || kinds->find(table) != nullptr))
     return refuse(target.error());
+  if (!table.empty() && !kinds->recorded.empty() && kinds->find(table) == nullptr) {
+    if (const auto names = client->tables(); names && std::ranges::count(*names, table) == 0)
+      remark_on_rows(fmt::format("There is no table {} yet, so it gets no schema. `flotilla ls` lists the tables.",
+                                 in_quotes(table)));
+  }
   const bool is_lmdb = words.file != "-" && state::is_lmdb(words.file);
   if (is_lmdb) words.manner.unit = "pair";
   RowLoader loader(*client, *kinds, words.manner);
@@ -131,6 +132,7 @@ int run_load(LoadWords& words) {
     refuse(why != Errc::invalid_argument || words.file == "-"
                ? why
                : Error(why.code(), fmt::format("{}: {}", words.file, why.message())));
+    if (table.empty() && !is_lmdb && why == Errc::unknown_command) print(stderr, "--skip-table leaves out a table.\n");
     print(stderr, what_is_stored(loader, words.manner.unit));
     return Exit::refused;
   }
@@ -155,11 +157,41 @@ std::vector<CLI::Option*> add_reading(CLI::App& verb, detail::rows::Reading& how
                ? text
                : throw CLI::ValidationError("it must be one character, or tab");
   };
+  const auto yes_or_no = [&verb](const char* option, std::optional<bool>& choice, const char* description) {
+    const auto set = [&choice](const std::string& word) { choice = word == "yes"; };
+    return verb.add_option_function<std::string>(option, set, description)
+        ->option_text("yes|no")
+        ->check(CLI::IsMember({"yes", "no"}));
+  };
+  const auto per_column = [&verb](const char* option, std::vector<std::string>& items,
+                                  const std::vector<std::string>& choices, const char* description) {
+    const std::string form = fmt::format("[COLUMN=]{}", fmt::join(choices, "|"));
+    return verb.add_option(option, items, description)
+        ->option_text(form)
+        ->allow_extra_args(false)
+        ->check([=](const std::string& item) {
+          return std::ranges::count(choices, item.substr(item.rfind('=') + 1)) > 0 ? "" : "it must be " + form;
+        });
+  };
   return {
-      add_row_format(verb, how.format, "what the input looks like"),
+      add_row_format(verb, how.format, true,
+                     "jsonl, csv (of spreadsheets), plain-csv (of databases), exact-csv, or postgres (the text of "
+                     "COPY). Default: what the input looks like"),
       names("--key-column", how.key_columns,
-            "the column with the key, or one for each of its fields. Default: key or id"),
+            "the column with the key, or one for each of its parts. Default: key or id"),
+      verb.add_option("--key-separator", how.key_separator,
+                      "what joins the parts of a key in a plain table. Default: /")
+          ->option_text("TEXT"),
+      verb.add_option_function<std::uint64_t>(
+              "--number-from", [&how](std::uint64_t first) { how.first_number = first; },
+              "number the rows, for a file without a key")
+          ->option_text("N")
+          ->transform(whole_number(0, INT64_MAX))
+          ->excludes("--key-column"),
       verb.add_option("--value-column", how.value_column, "store only this column as the value")->option_text("NAME"),
+      verb.add_flag("--whole-rows", how.has_whole_rows, "store each row of a plain table as a JSON object")
+          ->excludes("--value-column"),
+      names("--skip-table", how.skipped_tables, "leave out these tables of an export of all"),
       names("--ignore-column", how.ignored_columns, "leave out these columns, given by name or number"),
       names("--columns", how.columns, "the names of the columns, for a CSV without a header"),
       verb.add_option("--skip-lines", how.skipped_lines, "leave out the first lines")
@@ -168,18 +200,22 @@ std::vector<CLI::Option*> add_reading(CLI::App& verb, detail::rows::Reading& how
       verb.add_option("--delimiter", how.delimiter, "a character, or tab. Default: as in the header")
           ->option_text("C")
           ->transform(one_letter),
-      verb.add_option_function<std::string>(
-              "--quotes", [&how](const std::string& word) { how.has_quotes = word == "yes"; },
-              "whether quotes enclose cells, or are text")
-          ->option_text("yes|no")
-          ->check(CLI::IsMember({"yes", "no"})),
+      yes_or_no("--quotes", how.has_quotes, "whether quotes enclose cells, or are text"),
+      yes_or_no("--escapes", how.has_escapes, "whether backslashes begin escapes, as in jq's @tsv, or are text"),
+      verb.add_option("--null", how.nulls,
+                      "a cell without quotes that stands for no value, such as NA. Repeat it for more")
+          ->option_text("TEXT")
+          ->allow_extra_args(false),
       verb.add_option("--comment", how.comment, "leave out the lines that begin with this")->option_text("TEXT"),
       verb.add_flag("--short-rows", how.has_short_rows, "rows may lack their last cells, which are then empty"),
       verb.add_option("--encoding", how.encoding, "such as windows-1252. UTF-8, UTF-16 and UTF-32 need none")
           ->option_text("NAME"),
-      verb.add_option("--decimal", how.decimal, "the decimal mark, if numbers such as 1,234 leave it open")
-          ->option_text(".|,")
-          ->check(CLI::IsMember({".", ","})),
+      per_column("--decimal", how.decimals, {".", ","}, "the decimal mark, if numbers such as 1,234 leave it open"),
+      per_column("--time-unit", how.time_units, {"s", "ms", "us", "ns", "stored"},
+                 "what the numbers for dates, times and durations count"),
+      names("--hex", how.hex_columns, "these columns have bytes as hexadecimal digits, as PostgreSQL's bytea does"),
+      names("--minor-units", how.minor_unit_columns,
+            "these columns count the smallest unit of a decimal, such as cents"),
       verb.add_option("--dates", how.dates, "the order in dates such as 01/02/2026")
           ->option_text("dmy|mdy")
           ->check(CLI::IsMember({"dmy", "mdy"}))};
@@ -193,7 +229,8 @@ void add_import_rows(Program& program) {
   add_path(verb, "TABLE", words.reading.table, "the table. If only one argument is given, it is FILE");
   add_path(verb, "FILE", words.file, "the file, or - for standard input")->required(false);
   verb.add_flag("--replace", words.manner.replaces, "replace rows whose keys exist. Default: such a row is an error");
-  verb.add_flag("--dry-run", words.manner.only_checks, "only read the input. This checks no keys, indexes or rules");
+  verb.add_flag("--dry-run", words.manner.only_checks,
+                "only check the input, but not against stored rows, indexes or rules");
   verb.add_flag("--restart", words.manner.restarts, "forget how far an unfinished import has come");
   std::vector<CLI::Option*> for_text = add_reading(verb, words.reading);
   for_text.push_back(verb.add_flag("--duplicates", words.has_duplicates, "create a table with sorted duplicates"));

@@ -8,11 +8,11 @@
 #include <xxhash.h>
 
 #include "base/printable.hpp"
-#include "flotilla/call_json.hpp"
 #include "flotilla/model/errors.hpp"
 #include "flotilla/model/import.hpp"
 #include "flotilla/standard.hpp"
 #include "flotilla/value_text.hpp"
+#include "state/values/payload.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -45,7 +45,10 @@ tl::unexpected<Error> RowLoader::at_line(std::uint64_t line, std::string_view wh
 }
 
 tl::unexpected<Error> RowLoader::taken(const Pending& row) const {
-  const std::string key = kinds_.find(row.target->table) != nullptr ? json_result(row.key, true) : in_quotes(row.key);
+  const model::RecordedTable* const recorded = row.target->recorded;
+  const std::string key = recorded != nullptr
+                              ? json_of_value(recorded->key_type(), row.key, detail::JsonStyle::readable).value_or("")
+                              : in_quotes(row.key);
   return at_line(
       row.after.line,
       fmt::format(
@@ -54,7 +57,6 @@ tl::unexpected<Error> RowLoader::taken(const Pending& row) const {
 }
 
 Result<void> RowLoader::find_position(const ImportTarget& first) {
-  name_ = fmt::format("{} {:016x}", first.table, read_.hash);
   const auto found = client_.get(detail::imports_table, name_);
   if (!found) return fail(found.error());
   found_ = found->value_or("");
@@ -65,10 +67,42 @@ Result<void> RowLoader::find_position(const ImportTarget& first) {
   return page && !page->more ? unlike_earlier(before_, "the table is empty now") : Result<void>();
 }
 
+Result<ImportTarget> RowLoader::find_target(const detail::rows::Row& row) {
+  auto target = ImportTarget::of(client_, kinds_, row.table, row.has_duplicates);
+  if (!target || !target->has_sequences() || manner_.only_checks) return target;
+  // No import has this position, so the call changes nothing.
+  if (!client_.command(target->command, {"-", "-", "-", row.table, "replace"}).get()) target->command = "batch";
+  return target;
+}
+
+/// Whether a batch with only this row fits into a log entry.
+Result<void> RowLoader::check_size(const Pending& row) const {
+  constexpr std::size_t overhead_max = 4096;
+  const ImportTarget& target = *row.target;
+  if (target.entry_bytes_max == 0 || row.bytes() + overhead_max <= target.entry_bytes_max) return {};
+  const std::deque<Pending> alone{row};
+  const std::size_t bytes = state::encoded_command_bytes(
+      target.command, arguments(target, alone, 0, 1, Position{row.after.rows - 1}.text(), row.after.text()));
+  if (bytes <= target.entry_bytes_max) return {};
+  return at_line(
+      row.after.line,
+      fmt::format("this row needs a command of {} bytes, but the option entry_bytes_max is {}. Raise it on all members",
+                  bytes, target.entry_bytes_max));
+}
+
+Result<void> RowLoader::check_unseen(const Pending& row) {
+  if (manner_.replaces || row.target->has_sequences()) return {};
+  const bool is_pair = row.target->command == detail::duplicates_import;
+  const Bytes whole = encode_value(std::tuple(row.target->table, row.key, is_pair ? row.value : ""));
+  const XXH128_hash_t hash = XXH3_128bits(whole.data(), whole.size());
+  constexpr std::size_t kept_bytes = 15;  // which a string holds without an allocation
+  return seen_.emplace(reinterpret_cast<const char*>(&hash), kept_bytes).second ? Result<void>() : taken(row);
+}
+
 Result<void> RowLoader::add(detail::rows::Row&& row) {
   auto target = targets_.find(row.table);
   if (target == targets_.end()) {
-    const auto found = ImportTarget::of(client_, kinds_, row.table, row.has_duplicates);
+    const auto found = find_target(row);
     if (!found) return fail(found.error());
     target = targets_.emplace(row.table, *found).first;
   }
@@ -76,14 +110,16 @@ Result<void> RowLoader::add(detail::rows::Row&& row) {
   read_ = {read_.rows + 1, read_.hash, row.line};
   for (const Bytes* part : {&row.table, &row.key, &row.value})
     read_.hash = XXH3_64bits_withSeed(part->data(), part->size(), read_.hash);
-  if (manner_.only_checks) return {};
+  if (read_.rows == 1) name_ = fmt::format("{} {:016x}", row.table, read_.hash);
+  Pending pending{&target->second, std::move(row.key), std::move(row.value), read_};
+  if (auto fits = check_size(pending); !fits) return fits;
+  if (manner_.only_checks) return check_unseen(pending);
   if (auto found = read_.rows == 1 ? find_position(target->second) : Result<void>(); !found) return found;
   if (read_.rows == before_ && read_.text() != found_)
     return unlike_earlier(before_, "they differ from those in this input");
   if (read_.rows == before_) stored_ = read_;
   if (read_.rows <= before_) return {};
-  unsent_bytes_ +=
-      rows_.emplace_back(Pending{&target->second, std::move(row.key), std::move(row.value), read_}).bytes();
+  unsent_bytes_ += rows_.emplace_back(std::move(pending)).bytes();
   return send_batches(false);
 }
 
@@ -111,8 +147,31 @@ Result<void> RowLoader::send_batches(bool is_last) {
   return {};
 }
 
+/// Does for one sequence what its own command does, where a voter lacks that command or the token its right.
+Result<void> RowLoader::raise_by_batch() {
+  const Pending& row = rows_.front();
+  const std::string& table = row.target->table;
+  const auto found = client_.get(table, row.key);
+  if (!found) return fail(found.error());
+  const std::string from = stored_.text(), to = row.after.text(), stored = found->value_or(encode_value(0));
+  std::vector<std::string_view> args = arguments(*row.target, rows_, 0, 0, from, to);
+  if (std::int64_t last = 0, wanted = 0;
+      decode_value(stored, last) && decode_value(row.value, wanted) && wanted > last) {
+    *found ? args.insert(args.begin(), {"equals", table, row.key, stored})
+           : args.insert(args.begin(), {"absent", table, row.key});
+    args.insert(args.end(), {"put", table, row.key, row.value});
+  }
+  const Result<BatchResult> result = decode_batch(client_.command(row.target->command, args).get());
+  if (result && result->done) return confirm(1), recall(), Result<void>();
+  if (result) return recover(Error(Errc::overloaded, "the sequence, or another import of these rows, keeps moving"));
+  if (!is_lasting(result.error())) return recover(result.error());
+  return at_line(row.after.line, fmt::format("sequences need the command {} on all voters, or else `batch`: {}",
+                                             detail::sequences_import, result.error().message()));
+}
+
 Result<void> RowLoader::send_batch() {
   const ImportTarget& target = *rows_[sent_].target;
+  if (target.has_sequences() && target.is_plain()) return flights_.empty() ? raise_by_batch() : land();
   std::size_t end = sent_ + 1;
   std::size_t bytes = rows_[sent_].bytes();
   while (end < rows_.size() && rows_[end].target == &target && bytes + rows_[end].bytes() <= batch_bytes_)
@@ -145,22 +204,28 @@ Result<void> RowLoader::check_distinct(std::size_t first, std::size_t count) con
 }
 
 /// With either command, condition 0 is the position, and condition N is the key of row N.
-std::future<Result<Bytes>> RowLoader::call(const ImportTarget& target, std::size_t first, std::size_t count,
-                                           std::string_view from, std::string_view to) {
+std::vector<std::string_view> RowLoader::arguments(const ImportTarget& target, const std::deque<Pending>& rows,
+                                                   std::size_t first, std::size_t count, std::string_view from,
+                                                   std::string_view to) const {
   std::vector<std::string_view> args;
   args.reserve(7 * count + 8);
   const auto add = [&args](const auto&... words) { (args.emplace_back(words), ...); };
   if (target.is_plain()) {
     from.empty() ? add("absent", detail::imports_table, name_) : add("equals", detail::imports_table, name_, from);
     for (std::size_t at = first; !manner_.replaces && at < first + count; ++at)
-      add("absent", target.table, rows_[at].key);
-    for (std::size_t at = first; at < first + count; ++at) add("put", target.table, rows_[at].key, rows_[at].value);
+      add("absent", target.table, rows[at].key);
+    for (std::size_t at = first; at < first + count; ++at) add("put", target.table, rows[at].key, rows[at].value);
     to.empty() ? add("remove", detail::imports_table, name_) : add("put", detail::imports_table, name_, to);
   } else {
     add(name_, from, to, target.table, manner_.replaces ? "replace" : "insert");
-    for (std::size_t at = first; at < first + count; ++at) add(rows_[at].key, rows_[at].value);
+    for (std::size_t at = first; at < first + count; ++at) add(rows[at].key, rows[at].value);
   }
-  return client_.command(target.command, args);
+  return args;
+}
+
+std::future<Result<Bytes>> RowLoader::call(const ImportTarget& target, std::size_t first, std::size_t count,
+                                           std::string_view from, std::string_view to) {
+  return client_.command(target.command, arguments(target, rows_, first, count, from, to));
 }
 
 void RowLoader::confirm(std::size_t rows) {

@@ -13,6 +13,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <unordered_set>
 #include <vector>
 
 #include "cli/rows/targets.hpp"
@@ -67,10 +68,17 @@ class RowLoader {
     std::future<Result<Bytes>> result;
   };
 
+  Result<ImportTarget> find_target(const detail::rows::Row& row);
+  Result<void> check_size(const Pending& row) const;
+  Result<void> check_unseen(const Pending& row);
+  Result<void> raise_by_batch();
   Result<void> find_position(const ImportTarget& first);
   Result<void> send_batches(bool is_last);
   Result<void> send_batch();
   Result<void> check_distinct(std::size_t first, std::size_t count) const;
+  std::vector<std::string_view> arguments(const ImportTarget& target, const std::deque<Pending>& rows,
+                                          std::size_t first, std::size_t count, std::string_view from,
+                                          std::string_view to) const;
   std::future<Result<Bytes>> call(const ImportTarget& target, std::size_t first, std::size_t count,
                                   std::string_view from, std::string_view to);
   Result<void> land();
@@ -94,6 +102,7 @@ class RowLoader {
   std::size_t sent_ = 0;  ///< of rows_
   std::size_t unsent_bytes_ = 0;
   std::size_t batch_bytes_ = std::size_t{256} << 10;
+  std::unordered_set<std::string> seen_;  ///< a hash of each key, if it only checks
   bool is_uncertain_ = false;
   std::optional<std::chrono::steady_clock::time_point> gives_up_;
 };

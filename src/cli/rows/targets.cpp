@@ -6,8 +6,10 @@
 
 #include "base/printable.hpp"
 #include "client/for_verbs.hpp"
+#include "encoding/typed_json.hpp"
 #include "flotilla/model/corrections.hpp"
 #include "flotilla/model/import.hpp"
+#include "state/schema/sequence.hpp"
 
 namespace flotilla::cli {
 
@@ -36,12 +38,18 @@ Result<ImportTarget> ImportTarget::of(Client& client, const TableKinds& kinds, c
     return functions ? std::ranges::count(functions->commands, name, &model::Function::name) > 0 : name == "batch";
   };
   const auto through = [&](std::string_view command, std::string_view provider) -> Result<ImportTarget> {
-    if (offers(command)) return ImportTarget{table, std::string(command)};
+    if (offers(command))
+      return ImportTarget{table, std::string(command), kinds.find(table), functions ? functions->entry_bytes_max : 0};
     return fail(Errc::unknown_command,
                 fmt::format("the table {} takes rows through the command {}, which this cluster does not offer you. "
                             "Its program must add {}, and a token needs the right to use that",
                             in_quotes(table), command, provider));
   };
+  // No list shows this command, so the loader finds out whether it may use it.
+  if (table == state::sequences_table) return ImportTarget{table, std::string(detail::sequences_import)};
+  if (table.size() > table_name_bytes_max)
+    return fail(Errc::invalid_argument, fmt::format("the name of the table has {} bytes, and the limit is {}",
+                                                    table.size(), table_name_bytes_max));
   const std::string typed = detail::import_command(table);
   const bool is_recorded = kinds.find(table) != nullptr;
   const auto status = client.status();  // a token may not see it
@@ -62,6 +70,10 @@ Result<ImportTarget> ImportTarget::of(Client& client, const TableKinds& kinds, c
   return through("batch", "standard_commands()");
 }
 
+bool ImportTarget::has_sequences() const {
+  return table == state::sequences_table;
+}
+
 Result<void> ImportTarget::check(const detail::rows::Row& row) const {
   const auto within = [](std::string_view what, const Bytes& bytes, std::size_t most) -> Result<void> {
     if (!bytes.empty() && bytes.size() <= most) return {};
@@ -69,6 +81,15 @@ Result<void> ImportTarget::check(const detail::rows::Row& row) const {
                 bytes.empty() ? fmt::format("{} is empty", what)
                               : fmt::format("{} has {} bytes, and the limit is {}", what, bytes.size(), most));
   };
+  if (is_plain() && table.starts_with("redis:"))
+    return fail(Errc::invalid_argument, "tables that begin with \"redis:\" belong to the Redis server");
+  if (std::int64_t last = 0; has_sequences() && !decode_value(row.value, last))
+    return fail(Errc::invalid_argument, "the value of this sequence is no number");
+  constexpr std::size_t growth_max = 10;  // of a part of a key, from its encoding as a value
+  if (recorded != nullptr && row.key.size() * growth_max > key_bytes_max) {
+    const auto key = encoding::key_of_value(recorded->key_type(), row.key, true);
+    if (key && !key->bytes.empty()) return within("the key", key->bytes, key_bytes_max);
+  }
   if (command != detail::duplicates_import)
     return is_plain() ? within("the key", row.key, key_bytes_max) : Result<void>();
   return within("the key", row.key, key_bytes_max).and_then([&] {

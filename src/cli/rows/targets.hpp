@@ -27,11 +27,14 @@ struct ImportTarget {
                                  bool has_duplicates);
 
   bool is_plain() const { return command == "batch"; }
+  bool has_sequences() const;
   /// Checks the limits on sizes, because a command would not say which row exceeds them.
   Result<void> check(const detail::rows::Row& row) const;
 
   std::string table;
   std::string command;
+  const model::RecordedTable* recorded = nullptr;
+  std::uint64_t entry_bytes_max = 0;  ///< 0 if it is not known
 };
 
 }  // namespace flotilla::cli

@@ -5,11 +5,13 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 
 #include <fmt/format.h>
 
+#include "base/printable.hpp"
 #include "cli/common/verb.hpp"
 #include "flotilla/row_files.hpp"
 
@@ -17,15 +19,22 @@ namespace flotilla::cli {
 
 using RowFormat = detail::rows::Format;
 
-inline CLI::Option* add_row_format(CLI::App& verb, std::optional<RowFormat>& format, const std::string& otherwise) {
-  const auto set = [&format](const std::string& name) {
-    format = name == "csv" ? RowFormat::csv : name == "exact-csv" ? RowFormat::exact_csv : RowFormat::json_lines;
-  };
-  return verb
-      .add_option_function<std::string>("--format", set,
-                                        "jsonl, csv (for spreadsheets) or exact-csv. Default: " + otherwise)
+inline CLI::Option* add_row_format(CLI::App& verb, std::optional<RowFormat>& format, bool reads,
+                                   const std::string& description) {
+  std::map<std::string, RowFormat> names{{"jsonl", RowFormat::json_lines},
+                                         {"ndjson", RowFormat::json_lines},
+                                         {"csv", RowFormat::csv},
+                                         {"exact-csv", RowFormat::exact_csv},
+                                         {"plain-csv", RowFormat::plain_csv}};
+  if (reads) names["postgres"] = RowFormat::postgres;
+  const auto set = [&format, names](const std::string& name) { format = names.at(name); };
+  return verb.add_option_function<std::string>("--format", set, description)
       ->option_text("NAME")
-      ->check(CLI::IsMember({"jsonl", "ndjson", "csv", "exact-csv"}));
+      ->check(CLI::IsMember(names));
+}
+
+inline void remark_on_rows(const std::string& sentence) {
+  print(stderr, printable(sentence) + "\n");
 }
 
 inline std::string count_of_rows(std::uint64_t count) {

@@ -9,6 +9,7 @@
 
 #include "base/codec.hpp"
 #include "base/printable.hpp"
+#include "state/values/shown_types.hpp"
 
 namespace flotilla::db {
 namespace {
@@ -103,7 +104,9 @@ void EventPageWriter::add_event(Index index, const state::EffectRecord& record, 
   if (deed.kind != state::Deed::Kind::notify && known != schema_.tables().end() && known->second->stored.is_guarded()) {
     const auto [sent, is_new] =
         sent_tables_.try_emplace(known->second, static_cast<std::uint32_t>(sent_tables_.size() + 1));
-    if (is_new) out.u8(schema_item).bytes(encode_for_clients(known->second->stored));
+    if (is_new)
+      out.u8(schema_item)
+          .bytes(encode_for_clients(with_meanings(known->second->stored, deed.table, schema_.notes(), nullptr)));
     table_number = sent->second;
   }
   out.u8(static_cast<std::uint8_t>(deed.kind))

@@ -83,7 +83,7 @@ TimerPage timer_page(const ReadTxn& txn, std::string_view command, std::string_v
     if (!command.empty() && timer.command != command) return;
     const auto known = std::ranges::lower_bound(program, timer.command, {}, &CommandInfo::name);
     if (known != program.end() && known->name == timer.command) {
-      if (const auto& types = known->types) page.parameter_types.try_emplace(timer.command, types->parameter_types);
+      if (const auto& types = known->types) page.parameter_types.try_emplace(timer.command, types->parameter_meanings);
     }
     page.timers.push_back(std::move(timer));
   });

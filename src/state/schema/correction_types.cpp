@@ -6,6 +6,7 @@
 
 #include "state/schema/fit.hpp"
 #include "state/txn/txn_state.hpp"
+#include "state/values/shown_types.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -32,10 +33,11 @@ Result<Bytes> correction_types(const ReadTxn& txn, const detail::Declarations& p
   if (declared->was) {
     if (auto types = agreed_types(schema, find_table(program, declared->was->name))) {
       types->key_type = declared->key_type;
-      return encode(*types);
+      return encode(with_meanings(*types, declared->was->name, schema->notes(), declared));
     }
   }
-  if (const auto types = agreed_types(schema, declared)) return encode(*types);
+  if (const auto types = agreed_types(schema, declared))
+    return encode(with_meanings(*types, table, schema->notes(), declared));
   if (agreed_types(schema, find_table(program, declared->moves_to)))
     return fail(Errc::invalid_argument, fmt::format("the table {} is now named {}", table, declared->moves_to));
   return fail(

@@ -8,19 +8,24 @@
 #include "base/printable.hpp"
 #include "encoding/text.hpp"
 #include "encoding/typed_json.hpp"
-#include "flotilla/call_json.hpp"
 #include "flotilla/encoding.hpp"
+#include "state/txn/database.hpp"
 #include "state/txn/txn_state.hpp"
+#include "state/values/readers_program.hpp"
+#include "state/values/shown_types.hpp"
 #include "state/values/stored_schema.hpp"
 
 std::vector<std::string> flotilla::detail::SchemaRows::of(const ReadTxn& txn, std::string_view only) {
   std::vector<std::string> rows;
   const auto& schema = ReadTxnState::of(txn).catalog().schema;
   if (!schema) return rows;
+  const state::ReadersProgram* const program = ReadTxnState::of(txn).database().program();
   for (const auto& [name, known] : schema->tables()) {
     if (!known->stored.is_guarded() || known->stored.key_type.empty() || (!only.empty() && name != only)) continue;
+    const auto* const declared =
+        program != nullptr && program->tables.contains(name) ? program->tables.at(name).get() : nullptr;
     // Tools must take neither a wrong index nor a partial copy for the whole truth.
-    state::StoredTable shown = known->stored;
+    state::StoredTable shown = with_meanings(known->stored, name, schema->notes(), declared);
     for (std::size_t at = 0; at < shown.indexes.size(); ++at) {
       if (*known->doubts[at]) shown.indexes[at].phase = state::StoredIndex::Phase::building;
     }
@@ -41,15 +46,11 @@ std::vector<std::string> flotilla::detail::SchemaRows::of(const ReadTxn& txn, st
 namespace flotilla::model {
 namespace {
 
-/// A word that can be a text is one, even if it looks like a number.
-std::optional<encoding::KeyBeginning> key_of_word(const state::TypeTree& type, std::string_view word, bool is_last) {
-  const bool has_parts = type.kind != "text" && (word.starts_with('[') || word.starts_with('{'));
-  const bool begins_with_text = (type.has_fields() && !type.parts.empty() ? type.parts[0] : type).kind == "text";
-  if (has_parts || !begins_with_text) {
-    auto key = encoding::key_of_value(type, typed_argument(word), is_last);
-    if (key || has_parts) return key;
-  }
-  return encoding::key_of_value(type, encode_value(word), is_last);
+/// Returns a further member of a table's object, or nothing if its types have no notes.
+std::string meanings_json(const state::StoredTable& table, const state::ShownTypes& types) {
+  if (types == state::ShownTypes::without_notes(table)) return {};
+  return fmt::format(R"(,"meanings":{{"key":{},"row":{},"previous_row":{}}})", encoding::json(types.key),
+                     encoding::json(types.row), table.previous ? encoding::json(types.previous_row) : "null");
 }
 
 /// Returns a further member of a table's object, or nothing if it has no rules.
@@ -77,6 +78,7 @@ struct RecordedTable::Parts {
   state::TypeTree key;
   state::TypeTree row;
   std::optional<state::TypeTree> previous_row;
+  state::ShownTypes types;
 };
 
 std::string JsonRow::object() const {
@@ -93,15 +95,16 @@ RecordedTable::RecordedTable(std::shared_ptr<const Parts> parts) : parts_(std::m
 
 Result<RecordedTable> RecordedTable::make(std::string name, std::string_view stored) {
   auto table = state::decode_for_clients(stored);
-  auto key = table ? state::TypeTree::parse(table->key_type) : std::nullopt;
-  auto row = table ? state::TypeTree::parse(table->format.row_type) : std::nullopt;
+  state::ShownTypes types = table ? state::ShownTypes::in(*table) : state::ShownTypes();
+  auto key = state::TypeTree::parse(types.key);
+  auto row = state::TypeTree::parse(types.row);
   if (!table || !key || !row) {
     return fail(Errc::version_unsupported,
                 fmt::format("this program does not understand the stored schema of {}; update it", printable(name)));
   }
-  auto previous = table->previous ? state::TypeTree::parse(table->previous->row_type) : std::nullopt;
-  return RecordedTable(std::make_shared<const Parts>(
-      Parts{std::move(name), std::move(*table), std::move(*key), std::move(*row), std::move(previous)}));
+  auto previous = table->previous ? state::TypeTree::parse(types.previous_row) : std::nullopt;
+  return RecordedTable(std::make_shared<const Parts>(Parts{std::move(name), std::move(*table), std::move(*key),
+                                                           std::move(*row), std::move(previous), std::move(types)}));
 }
 
 const std::string& RecordedTable::name() const {
@@ -114,6 +117,12 @@ bool RecordedTable::has_text_keys() const {
 
 bool RecordedTable::has_text_rows() const {
   return parts_->row.kind == "bytes";
+}
+
+RecordedTable RecordedTable::readable(bool is_readable) const {
+  RecordedTable copy = *this;
+  copy.style_ = is_readable ? detail::JsonStyle::readable : detail::JsonStyle::stored;
+  return copy;
 }
 
 const detail::TypeTree& RecordedTable::key_type() const {
@@ -156,7 +165,8 @@ std::string RecordedTable::description() const {
   return fmt::format(R"({{"name":{},"key":{},"row":{},"layout":{},"previous_row":{},"indexes":[{}]{}}})",
                      encoding::json(name()), encoding::json(stored.key_type), encoding::json(stored.format.row_type),
                      stored.format.layout.empty() ? "null" : encoding::json(stored.format.layout),
-                     stored.previous ? encoding::json(stored.previous->row_type) : "null", indexes, rules_json(stored));
+                     stored.previous ? encoding::json(stored.previous->row_type) : "null", indexes,
+                     rules_json(stored) + meanings_json(stored, parts_->types));
 }
 
 JsonRow RecordedTable::json(std::string_view key, std::optional<std::string_view> row) const {
@@ -168,16 +178,16 @@ JsonRow RecordedTable::json(std::string_view key, std::optional<std::string_view
     return encoding::json(bytes);
   };
   const auto key_value = parts_->key.value_of_key(key);
-  json.key = or_bytes(key_value ? detail::json_of_value(parts_->key, *key_value) : std::nullopt, key, "key");
+  json.key = or_bytes(key_value ? detail::json_of_value(parts_->key, *key_value, style_) : std::nullopt, key, "key");
   if (!row) return json;
   if (has_text_rows()) return json.value = encoding::json(*row), json;
   std::string_view rest = *row;
   const std::uint32_t tag = detail::take_tag(rest);
   std::optional<std::string> value;
   if (tag == detail::tag_of_layout(stored.format.layout)) {
-    value = detail::json_of_value(parts_->row, rest);
+    value = detail::json_of_value(parts_->row, rest, style_);
   } else if (parts_->previous_row && stored.previous && tag == detail::tag_of_layout(stored.previous->layout)) {
-    value = detail::json_of_value(*parts_->previous_row, rest);
+    value = detail::json_of_value(*parts_->previous_row, rest, style_);
     json.has_previous_layout = true;
   }
   json.value = or_bytes(std::move(value), *row, "row");
@@ -197,7 +207,7 @@ Result<StoredRange> RecordedTable::select(std::optional<std::string_view> key, s
   const state::StoredIndex* const stored = parts_->stored.index(index);
   if (!index.empty()) {
     const bool is_ready = stored != nullptr && stored->phase == state::StoredIndex::Phase::ready;
-    if (is_ready) index_type = state::TypeTree::parse(stored->key_type);
+    if (is_ready) index_type = state::TypeTree::parse(parts_->types.indexes[stored - parts_->stored.indexes.data()]);
     if (!is_ready || !index_type) {
       return fail(Errc::invalid_argument, fmt::format("the table {} has no index {}{}", name(), in_quotes(index),
                                                       stored == nullptr ? "" : " that is ready"));
@@ -205,14 +215,15 @@ Result<StoredRange> RecordedTable::select(std::optional<std::string_view> key, s
     range = {.table = index_table(name(), index), .is_index = true, .is_unique = stored->is_unique};
   }
   if (!key) return range;
-  auto start = key_of_word(index_type ? *index_type : parts_->key, *key, !range.is_index);
+  auto start = encoding::key_of_word(index_type ? *index_type : parts_->key, *key, !range.is_index);
   range.is_one_row = start && start->is_whole && !range.is_index;
   const bool is_one_text = range.is_one_row && parts_->key.is_one_text();
   const Bytes stored_empty_text(1, '\0');
   if (!start || (is_one_text && start->bytes == stored_empty_text)) {
     return fail(Errc::invalid_argument,
-                fmt::format("{} is no key of {}, nor the first parts of one. Its keys have the type {}",
-                            in_quotes(*key), range.table, range.is_index ? stored->key_type : parts_->stored.key_type));
+                fmt::format("{} is no key of {}, nor the first parts of one. Its keys have the type {}{}",
+                            in_quotes(*key), range.table, range.is_index ? stored->key_type : parts_->stored.key_type,
+                            start ? "" : ". " + start.error().message()));
   }
   range.low = is_one_text && start->bytes.empty() ? stored_empty_text : start->bytes;
   range.high = range.is_one_row ? range.low + '\0' : encoding::end_of_prefix(range.low);

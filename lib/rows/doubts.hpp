@@ -1,0 +1,41 @@
+// What a reader does where a file may mean something else than the manual's default.
+#pragma once
+
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "rows/misfit.hpp"
+#include "rows/text_input.hpp"
+
+namespace flotilla::detail::rows {
+
+inline constexpr auto tools_with_escapes = " (PostgreSQL's COPY needs --format postgres, and jq's @tsv --escapes yes)";
+
+/// `sentence()` makes a text that names the option which settles the doubt.
+class Doubts {
+ public:
+  Doubts(const TextInput& in, const Reading& how) : in_(in), how_(how) {}
+
+  /// Warns once for each topic and column.
+  void warn(std::string_view topic, std::string_view column, const auto& sentence) {
+    key_.assign(topic).append(column);
+    if (said_.insert(key_).second) how_.remark(fmt::format("Warning about line {}: {}.", in_.line(), sentence()));
+  }
+  /// For what another program means differently.
+  void raise(std::string_view topic, std::string_view column, const auto& sentence) {
+    if (is_from_tool) throw Misfit("{}", sentence());
+    warn(topic, column, sentence);
+  }
+
+  /// The file has the form that a database, jq or pandas writes by default.
+  bool is_from_tool = false;
+
+ private:
+  const TextInput& in_;
+  const Reading& how_;
+  std::set<std::string> said_;
+  std::string key_;
+};
+
+}  // namespace flotilla::detail::rows
