@@ -53,6 +53,7 @@ nav:
       - docs/api.md
       - docs/cli.md
       - docs/http.md
+      - docs/values.md
       - docs/redis.md
       - docs/guarantees.md
       - docs/limits.md

@@ -6,6 +6,7 @@
 
 #include "flotilla/flotilla.hpp"
 #include "flotilla/model.hpp"
+#include "flotilla/model/decimal.hpp"
 #include "flotilla/model/import.hpp"
 #include "flotilla/testing.hpp"
 #include "support/eventually.hpp"
@@ -22,8 +23,8 @@ class Money {
 
 template <>
 struct flotilla::model::Stored<Money> {
-  static std::int64_t to(const Money& money) { return money.cents(); }
-  static Money from(std::int64_t cents) { return Money(cents); }
+  static Decimal<2> to(const Money& money) { return Decimal<2>::from_units(money.cents()); }
+  static Money from(Decimal<2> amount) { return Money(amount.units()); }
 };
 
 namespace tables_guide {
@@ -45,6 +46,13 @@ std::size_t count_adults(model::Reader txn, const std::string& city) {
 }
 
 constexpr model::Sequence user_ids{"user_ids"};
+
+TEST_CASE("the amounts of docs/values.md") {
+  using Euros = model::Decimal<2>;
+  const Euros net = Euros::parse("12.50").value() * 3 + Euros::from_units(5);
+  const Euros tax = net.times(model::Decimal<2>::from_units(19));  // 37.55 * 0.19 is 7.13
+  CHECK(tax.text() == "7.13");
+}
 
 TEST_CASE("an import obeys the rules of its function") {
   Commands commands;
