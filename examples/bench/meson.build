@@ -3,6 +3,7 @@ bench_checkpoints = executable('checkpoints', 'checkpoints.cpp', dependencies: s
 executable('distance', 'distance.cpp', dependencies: standard_dep)
 executable('timers', 'timers.cpp', dependencies: standard_dep)
 executable('import', 'import.cpp', dependencies: standard_dep)
+executable('typed_files', 'typed_files.cpp', link_with: rows_lib, dependencies: standard_dep)
 executable('journal', 'journal.cpp', dependencies: standard_dep)
 executable('port', 'port.cpp', dependencies: [standard_dep, asio_dep])
 executable('index', 'index.cpp', include_directories: include_directories('..'), dependencies: [flotilla_dep, fmt_dep])

@@ -9,6 +9,7 @@
 //   moved    likewise renames `users` to `people`, turns the key 7 into "user7", and refuses negative keys
 //   renamed  has no indexes, calls the city of a user `town`, and gives `relocate` other parameters
 //   timers   has commands that start timers
+//   values   has tables with UUIDs, decimals, enumerations and times, and a sequence
 // With CORRECTABLE in the environment, the program adds model::correctable().
 #include <chrono>
 #include <cstdlib>
@@ -24,6 +25,7 @@
 #include "flotilla/redis.hpp"
 #include "flotilla/replay.hpp"
 #include "flotilla/standard.hpp"
+#include "value_types.hpp"
 
 using namespace flotilla;
 
@@ -77,6 +79,19 @@ struct Payment {
   std::optional<std::chrono::sys_time<std::chrono::milliseconds>> seen;
   std::optional<std::chrono::seconds> delay;
   std::optional<std::string> note;
+};
+struct Bill {
+  std::optional<value_types::Money> total;
+  std::optional<value_types::State> state;
+  std::optional<std::chrono::year_month_day> due;
+  std::optional<value_types::Time> at;
+  std::optional<std::chrono::seconds> delay;
+  std::optional<std::array<std::uint8_t, 16>> ref;
+  std::optional<std::string> note;
+  std::optional<std::int64_t> count;
+  std::optional<float> level;
+  std::optional<std::vector<std::string>> tags;
+  std::optional<std::vector<std::uint8_t>> image;
 };
 struct Move {
   int user = 0;
@@ -183,6 +198,28 @@ void add_payments(Commands& commands) {
   }));
 }
 
+constexpr auto bills = model::table<std::int64_t, Bill>("bills", model::index("by_total", &Bill::total));
+constexpr auto samples = model::table<model::Uuid, value_types::Sample>("samples");
+constexpr auto rates =
+    model::table<std::pair<value_types::State, std::chrono::year_month_day>, value_types::Money>("rates");
+constexpr model::Sequence bill_ids{"bill_ids"};
+
+void add_values(Commands& commands) {
+  commands.add(bills, samples, rates).add(model::import_into(samples)).add(model::import_into(rates));
+  commands.add(model::correctable(bills, rates));
+  commands.add(model::import_into(bills, [](WriteTxn& txn, std::int64_t id, const Bill& bill) {
+    bills(txn).put(id, bill);
+    bill_ids.skip(txn, id);
+  }));
+  commands.add(Command<std::int64_t(Bill)>{"bill"}, [](WriteTxn& txn, const Bill& bill) {
+    const std::int64_t id = bill_ids.next(txn);
+    return bills(txn).put(id, bill), id;
+  });
+  commands.add(Command<value_types::Money(value_types::Money, float)>{"twice"},
+               [](WriteTxn&, value_types::Money amount, float) { return amount * 2; });
+  commands.add(model::Query<Bill(Bill)>{"same"}, [](model::Reader, const Bill& bill) { return bill; });
+}
+
 void add_plans(Commands& commands) {
   commands.add(Command<void(int, int, std::string, std::string)>{"plan"},
                [](WriteTxn& txn, int count, int seconds, const std::string& command, const std::string& argument) {
@@ -235,6 +272,7 @@ int main(int count, char** arguments) {
       .add(model::import_into(words))
       .add(model::import_duplicates());
   if (is_version("payments")) add_payments(commands);
+  if (is_version("values")) add_values(commands);
   if (is_version("clearing")) {
     commands.add("clear",
                  [](WriteTxn& txn, const Args& args) -> Result<Bytes> { return txn.table(args[0]).clear(), Bytes(); });

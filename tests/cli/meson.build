@@ -26,10 +26,13 @@ test('cli_typed_rows', find_program('typed_rows_test.py'), args: [flotilla_progr
   env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'process', timeout: 180)
 test('cli_callers', find_program('callers_test.py'), args: [flotilla_program, declared_tables],
   env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'process', timeout: 180)
-foreach name, programs : {'admin': declared_tables, 'row_files': declared_tables, 'transfers': declared_tables, 'settings': [], 'protocols': []}
+foreach name, programs : {'admin': declared_tables, 'row_files': declared_tables, 'transfers': declared_tables,
+    'values': declared_tables, 'settings': [], 'protocols': []}
   test('cli_' + name, find_program(name + '_test.py'), args: [flotilla_program, programs],
     env: {'PYTHONDONTWRITEBYTECODE': '1', 'SANITIZED': sanitized ? '1' : ''}, suite: 'process', timeout: 180)
 endforeach
+test('data_tools', find_program('data_tools_test.py'), args: [flotilla_program, declared_tables],
+  env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'release', timeout: 300)
 test('typescript', find_program('../typescript/client_test.py'), args: [flotilla_program, declared_tables],
   env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'release', timeout: 180)
 test('cli_outside', find_program('outside_test.sh'), args: flotilla_program, suite: 'process', timeout: 180, priority: 2)

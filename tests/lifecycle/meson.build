@@ -1,9 +1,10 @@
 # The life of an application, compared with a model of what its data means. main.cpp has the rules.
 lifecycle_sources = files('main.cpp', 'releases.cpp', 'story.cpp', 'table_part.cpp', 'world.cpp')
-foreach feature : ['alternatives', 'crashes', 'dependents', 'enumerators', 'fields', 'history', 'indexes', 'layouts',
+foreach feature : ['alternatives', 'crashes', 'dependents', 'enumerators', 'exports', 'fields', 'history', 'indexes', 'layouts',
     'live_queries', 'moves', 'nested_types', 'numbers', 'paging', 'parameters', 'sequences', 'tables']
   lifecycle_sources += files('features' / feature + '.cpp')
 endforeach
 lifecycle = executable('lifecycle', lifecycle_sources, objects: simulator, cpp_args: doctest_args,
-  override_options: small_units[lifecycle_sources.length()], dependencies: testing_dep, include_directories: include_directories('..'))
+  override_options: small_units[lifecycle_sources.length()], dependencies: testing_dep, link_with: rows_lib,
+  include_directories: [include_directories('..'), lib_include])
 test('lifecycle', lifecycle, args: sanitized ? ['--seeds', '10'] : [], suite: 'sim', timeout: 300, priority: 1)

@@ -4,6 +4,7 @@
 
 #include "base/declarations.hpp"
 #include "encoding/meaning.hpp"
+#include "flotilla/model/decimal.hpp"
 #include "member/leader/command_sets.hpp"
 #include "model/life.hpp"
 #include "state/rows/voter_shapes.hpp"
@@ -63,6 +64,22 @@ TEST_CASE("an enumerator that has moved is refused, and both remedies work") {
   const auto rows = model::table<int, Inserted>("rows", renumbered);
   CHECK(rows(db.txn()).at(1) == Inserted::banned);
   CHECK_SAYS(db.open(storing(Role(), model::layout("renumbered"))), "banned of the rows of rows has moved");
+}
+
+TEST_CASE("an integer may become a decimal, whose scale then changes only through a layout") {
+  using Cents = model::Decimal<2>;
+  using Mills = model::Decimal<3>;
+  Life db(storing(std::int64_t{1250}));
+  REQUIRE_OK(db.open(storing(Cents::from_units(1250))));
+  REQUIRE_OK(db.call(0, store));
+  REQUIRE_OK(db.migrate(0));
+  CHECK_SAYS(db.open(storing(Mills())), "from a decimal with 2 places to a decimal with 3 places");
+  static constexpr auto finer = model::layout(
+      "finer", [](Cents old) { return old.rescaled<3>(); }, [](Mills now) { return now.rescaled<2>(); });
+  REQUIRE_OK(db.open(storing(Mills(), finer)));
+  REQUIRE_OK(db.migrate(0));
+  const auto rows = model::table<int, Mills>("rows", finer);
+  CHECK(rows(db.txn()).at(1).text() == "12.500");
 }
 
 TEST_CASE("moved alternatives, moved enumerators of keys, and containers that would merge keys are refused") {

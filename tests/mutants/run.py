@@ -129,6 +129,7 @@ def checks(seeds):
         Check("rescue", program, times=2, script="tests/cli/rescue_test.py"),
         Check("usage", program, times=2, script="tests/cli/usage_test.py"),
         Check("row_files", "tests/cli/declared_tables", times=2, script="tests/cli/row_files_test.py", with_program=True),
+        Check("values", "tests/cli/declared_tables", times=2, script="tests/cli/values_test.py", with_program=True),
         Check("cli_admin", "tests/cli/declared_tables", times=2, script="tests/cli/admin_test.py", with_program=True),
         Check("transfers", "tests/cli/declared_tables", times=2, script="tests/cli/transfers_test.py", with_program=True),
         Check("protocols", program, times=2, script="tests/cli/protocols_test.py"),

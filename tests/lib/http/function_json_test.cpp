@@ -14,7 +14,10 @@
 
 #include <doctest/doctest.h>
 
+#include "encoding/function_json.hpp"
 #include "flotilla/call_json.hpp"
+#include "flotilla/model/decimal.hpp"
+#include "flotilla/model/uuid.hpp"
 #include "flotilla/typed.hpp"
 #include "http/openapi/openapi_text.hpp"
 #include "http/openapi/type_schema.hpp"
@@ -189,6 +192,94 @@ TEST_CASE("a result without the names of its fields loses nothing either") {
   const auto keys_in_keys = [](std::size_t depth) { return std::string(depth, '\x81') + std::string(depth + 1, '\1'); };
   CHECK(json_result(keys_in_keys(2), true) == R"({"{\"1\":1}":1})");
   CHECK(json_result(keys_in_keys(16), true).size() < 200);
+}
+
+using Money = model::Decimal<2>;
+enum class State : std::uint8_t { open, paid, shipped };
+
+/// Returns the readable JSON of an argument, which must fit its schemas and give the same value again; or else the error.
+std::string readable(const std::string& type, const std::string& argument) {
+  const model::Function function{"echo", true, {type}, type};
+  const auto encoded = model::arguments_from_json(function, '[' + argument + ']');
+  if (!encoded) return encoded.error().message().substr(encoded.error().message().find(". ") + 2);
+  std::string shown = model::result_as_readable_json(function, encoded->at(0)).value();
+  CHECK(model::arguments_from_words(function, {shown}).value() == *encoded);
+  static encoding::Json document = encoding::Json::parse(http::openapi_text);
+  for (const http::ValueUse use : {http::ValueUse::readable, http::ValueUse::argument}) {
+    const encoding::Json schema = encoding::Json::parse(http::type_schema(document, type, "echo", use).dump());
+    CHECK(test::schema_error(document, schema, encoding::Json::parse(shown)) == "");
+  }
+  return shown;
+}
+
+template <class T>
+void check_texts(const std::vector<std::pair<std::string, std::string>>& cases) {
+  for (const auto& [given, beginning] : cases)
+    CHECK(readable(detail::meaning_text<T>(), given).substr(0, beginning.size()) == beginning);
+}
+
+TEST_CASE("dates, times and durations are read exactly, or refused") {
+  using namespace std::chrono;
+  check_texts<year_month_day>({{"20240229", R"("2024-02-29")"},
+                               {R"("2026-02-01T00:00:00.000Z")", R"("2026-02-01")"},
+                               {"20261399", "It must be a date"},
+                               {R"("2026-02-29")", "It must be a date"},
+                               {R"("stored:20260231")", R"("stored:20260231")"}});
+  check_texts<sys_time<milliseconds>>({{"-1", R"("1969-12-31T23:59:59.999Z")"},
+                                       {R"("2026-02-01T00:30:00+01:00")", R"("2026-01-31T23:30:00Z")"},
+                                       {R"("2026-02-01T00:00:00.0001Z")", "It is more precise"},
+                                       {R"("2026-02-01T00:61:00Z")", "It must be a time"},
+                                       {"9223372036854775807", R"("stored:9223372036854775807")"}});
+  check_texts<sys_time<nanoseconds>>({{R"("2263-01-01")", "It is beyond the range"}});
+  for (const char* minute :
+       {"-1 days +23:59:00", "-1 day, 23:59:00", "-00:01:00", "-PT1M", "PT-1M", "P-1DT23H59M0S", "-60s"})
+    check_texts<seconds>({{'"' + std::string(minute) + '"', R"("-PT1M")"}});
+  check_texts<milliseconds>({{R"("-1 days -02:00:00.5")", R"("-PT26H0.5S")"},
+                             {R"("P1W")", R"("PT168H")"},
+                             {"0", R"("PT0S")"},
+                             {R"("P1M")", "It must be a duration"},
+                             {R"("1 mon 00:00:01")", "It must be a duration"},
+                             {R"("PT")", "It must be a duration"}});
+  check_texts<duration<double>>({{"0.1", R"("PT0.1S")"}, {"1e-20", R"("stored:1e-20")"}});
+}
+
+TEST_CASE("enumerators, UUIDs, decimals and large integers have texts at any depth") {
+  const std::string id = R"("123e4567-e89b-12d3-a456-426614174000")";
+  check_texts<model::Uuid>({{R"("123E4567E89B12D3A456426614174000")", id},
+                            {R"("123e4567-e89b-12d3-a456-42661417400g")", "It must be a UUID"}});
+  check_texts<std::array<std::uint8_t, 16>>({{id, id}});
+  check_texts<State>(
+      {{"1", R"("paid")"}, {"99", "It must be one of open (0), paid (1)"}, {R"("Paid")", "It must be one of"}});
+  CHECK(model::arguments_from_json({"flags", true, {"u8{1=read;2=write;4=run}"}}, "[6]").has_value());
+  check_texts<Money>({{"12.5", R"("12.50")"},
+                      {R"("-.05")", R"("-0.05")"},
+                      {R"("1E+3")", R"("1000.00")"},
+                      {"1250", "It may be an amount"},
+                      {"-92233720368547758.08", R"("-92233720368547758.08")"},
+                      {"92233720368547758.08", "It must be from"},
+                      {"0.125", "It has more than 2"}});
+  check_texts<std::int64_t>({{R"("9007199254740993")", R"("9007199254740993")"}, {R"("7")", "7"}});
+  check_texts<double>({{R"("-Infinity")", R"("-Infinity")"}, {R"("1.5")", "It must be a number"}});
+  using Deep = std::map<State, std::vector<std::variant<int, Money>>>;
+  check_texts<Deep>({{R"({"1":[[1,0.5]]})", R"({"paid":[[1,"0.50"]]})"},
+                     {R"({"1":[],"paid":[]})", R"(It has the key "paid" in two)"}});
+  check_texts<std::multimap<int, int>>({{"[[1,3],[1,2]]", "[[1,3],[1,2]]"}});
+  const Bytes deep = encode_value(Deep{{State::paid, {7, Money::from_units(5)}}});
+  CHECK(json_result(encoding::result_with_own_texts(detail::meaning_text<Deep>(), deep), true) ==
+        R"({"1":[[0,7],[1,"0.05"]]})");
+}
+
+TEST_CASE("a decimal rounds a half away from zero, and never wraps around") {
+  const Money price = Money::parse("12.50").value(), most = Money::from_units(INT64_MAX);
+  CHECK((price * 3 + Money::from_units(5)).text() == "37.55");
+  CHECK(price.times(model::Decimal<3>::from_units(190)).text() == "2.38");
+  CHECK((-price).rescaled<0>().text() == "-13");
+  CHECK(price.divided_by(-6).text() == "-2.08");
+  CHECK_THROWS_AS(most + price, std::overflow_error);
+  CHECK_THROWS_AS(-most - price, std::overflow_error);
+  CHECK_THROWS_AS(price * UINT64_MAX, std::overflow_error);
+  CHECK_THROWS_AS(most.rescaled<3>(), std::overflow_error);
+  CHECK_THROWS_AS(price.divided_by(0), std::domain_error);
 }
 
 }  // namespace function_json
