@@ -44,7 +44,7 @@ declare -A below=(
   [src/member/requests]='driver apply leader' [src/member/faults]='driver apply report cluster storage leader requests'
   [src/state/values]='' [src/state/lmdb]='' [src/state/pairs]='lmdb' [src/state/buffer]='lmdb pairs'
   [src/state/rows]='values lmdb pairs' [src/state/copies]='values lmdb rows'
-  [src/state/runs]='lmdb pairs' [src/state/txn]='values lmdb pairs buffer runs rows copies' [src/state/apply]='values lmdb pairs rows copies txn'
+  [src/state/runs]='lmdb pairs' [src/state/txn]='values lmdb pairs buffer runs rows copies' [src/state/apply]='values lmdb pairs rows copies txn schema'
   [src/state/checkpoints]='values lmdb rows copies txn' [src/state/schema]='values lmdb runs rows txn'
   [src/net/wire]='' [src/net/tcp]=wire [src/net/tls]=wire [src/net/links]='wire tls' [src/net/port]='wire tcp tls links'
   [src/cli/common]='' [src/cli/serve]=common [src/cli/online]=common [src/cli/import]=common [src/cli/offline]=common

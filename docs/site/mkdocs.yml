@@ -25,6 +25,7 @@ nav:
           - docs/install.md
           - docs/commands.md
           - docs/tables.md
+          - docs/rules.md
           - docs/schema-changes.md
           - docs/reading.md
           - docs/queries.md

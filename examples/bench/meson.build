@@ -7,6 +7,7 @@ executable('typed_files', 'typed_files.cpp', link_with: rows_lib, dependencies: 
 executable('journal', 'journal.cpp', dependencies: standard_dep)
 executable('port', 'port.cpp', dependencies: [standard_dep, asio_dep])
 executable('index', 'index.cpp', include_directories: include_directories('..'), dependencies: [flotilla_dep, fmt_dep])
+executable('cascade', 'cascade.cpp', include_directories: include_directories('..'), dependencies: [flotilla_dep, fmt_dep])
 executable('queries', 'queries.cpp', include_directories: include_directories('..'), dependencies: flotilla_dep)
 subdir('cliffs')
 subdir('tpcc')

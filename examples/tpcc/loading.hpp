@@ -19,7 +19,9 @@ template <class Schema>
 void run_load_goods(WriteTxn& txn, Id w, Id first) {
   auto stock = Schema::stock(txn);
   if (stock.contains({w, first})) return;
-  const Id last = std::min(first + goods_per_command - 1, Schema::scale(txn).at(0).items);
+  const Scale scale = Schema::scale(txn).at(0);
+  Schema::warehouses(txn).insert(w, make_warehouse(scale, w));
+  const Id last = std::min(first + goods_per_command - 1, scale.items);
   for (Id item = first; item <= last; ++item) {
     if (w == 1) Schema::items(txn).put(item, make_item(item));
     stock.put({w, item}, make_stock({w, item}));
@@ -30,7 +32,6 @@ template <class Schema>
 void run_load_district(WriteTxn& txn, Id w, Id d) {
   const Scale scale = Schema::scale(txn).at(0);
   const Time now = time_of(txn);
-  Schema::warehouses(txn).insert(w, make_warehouse(scale, w));
   if (!Schema::districts(txn).insert({w, d}, make_district(scale, {w, d}))) return;
   for (Id c = 1; c <= scale.customers; ++c) {
     Schema::customers(txn).put({w, d, c}, make_customer<typename Schema::CustomerRow>(scale, {w, d, c}, now));

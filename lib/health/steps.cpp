@@ -10,18 +10,26 @@
 namespace flotilla::symptoms {
 
 void judge_indexes(const std::vector<MemberHealth>& members, Problems& problems) {
-  std::map<std::string, std::vector<std::string>> found_by;
+  std::map<std::string, std::vector<std::string>> found_by, broken_on;
   for (const MemberHealth& member : members) {
     if (!member.status) continue;
     for (const Status::Step& step : member.status->steps) {
       if (step.kind == Status::Step::Kind::rebuild && step.state == Status::Step::State::pending)
         found_by[fmt::format("{}.{}", step.table, step.name)].push_back(member.info.address);
+      if (step.kind == Status::Step::Kind::recheck && step.state == Status::Step::State::pending)
+        broken_on[fmt::format("{}.{}", step.table, step.name)].push_back(member.info.address);
     }
   }
   for (const auto& [index, addresses] : found_by) {
     problems.push_back({fmt::format("The index {} differs from its rows, so reads through it are refused by {}.", index,
                                     fmt::join(addresses, ", ")),
                         "No row is lost. Run: flotilla migrate --rebuild " + index});
+  }
+  for (const auto& [rule, addresses] : broken_on) {
+    problems.push_back(
+        {fmt::format("The rule {} does not match its rows on {}.", rule, fmt::join(addresses, ", ")),
+         "No row is lost. To count them again, or to learn which one to correct, run: flotilla migrate --rebuild " +
+             rule});
   }
 }
 
@@ -38,7 +46,7 @@ Problems judge_steps(const std::vector<Status::Step>& steps, Problems& problems)
       notes.push_back({fmt::format("The step to {} is running: {} of {} rows.", step.description(), step.rows_done,
                                    std::max(step.rows_done, step.rows_total)),
                        "It goes on by itself."});
-    } else if (step.kind != Status::Step::Kind::rebuild) {
+    } else if (step.kind != Status::Step::Kind::rebuild && step.kind != Status::Step::Kind::recheck) {
       pending.push_back(step.description());
       if (step.note.empty()) continue;
       notes.push_back({fmt::format("About the step to {}: {}.", step.description(), step.note),

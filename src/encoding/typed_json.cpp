@@ -14,6 +14,7 @@
 #include "flotilla/call_json.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/keys.hpp"
+#include "flotilla/model/folded.hpp"
 
 namespace flotilla::encoding {
 namespace {
@@ -191,6 +192,16 @@ std::optional<std::vector<ValueReader>> first_fields(const TypeTree& type, Value
   return fields;
 }
 
+constexpr std::string_view folded_mark = "folded";
+
+/// Turns each part of model::folded() into a text with that mark, because people write it as one.
+TypeTree with_folded_texts(TypeTree type) {
+  if (type.kind == "struct" && type.is_one_text() && type.parts[0].field == "case_folded")
+    return {type.field, "text", std::string(folded_mark), {}};
+  for (TypeTree& part : type.parts) part = with_folded_texts(std::move(part));
+  return type;
+}
+
 bool write_integer(const TypeTree& type, ValueReader& in, KeyWriter& out) {
   const std::size_t bits = type.count();
   std::uint64_t number = 0;
@@ -228,6 +239,8 @@ bool write_fields(const TypeTree& type, std::vector<ValueReader>& fields, KeyWri
 bool write_key_part(const TypeTree& type, ValueReader& in, KeyWriter& out, bool is_last) {
   const std::string& kind = type.kind;
   if (kind == "i" || kind == "u") return write_integer(type, in, out);
+  if (std::string_view text; kind == "text" && type.number == folded_mark && in.text(text))
+    return out.text(detail::fold_case(text), is_last), true;
   if (kind == "f") return write_fraction(type, in, out);
   if (bool value = false; kind == "bool") return in.boolean(value) && (out.number(value ? 1 : 0, 1), true);
   if (std::string_view text; kind == "text") return in.text(text) && (out.text(text, is_last), true);
@@ -321,7 +334,8 @@ Bytes with_own_texts(const TypeTree& type, const Bytes& value) {
   return has_scalar(type, has_own_text) && copy_with_texts(type, nullptr, in, out) ? out.take() : value;
 }
 
-Result<KeyBeginning> key_of_word(const TypeTree& type, std::string_view word, bool is_last) {
+Result<KeyBeginning> key_of_word(const TypeTree& stored, std::string_view word, bool is_last) {
+  const TypeTree type = is_last ? stored : with_folded_texts(stored);
   // A stored number needs no meaning here: it may be the bound of a range, or the key of a row to correct.
   const bool has_decimal = has_scalar(type, [](const Scalar& one) { return one.kind() == Scalar::Kind::decimal; });
   if (auto key = has_decimal ? std::nullopt : key_of_stored_word(type, word, is_last)) return std::move(*key);

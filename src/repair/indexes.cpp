@@ -15,6 +15,7 @@
 #include "state/rows/checksums.hpp"
 #include "state/runs/chunk.hpp"
 #include "state/schema/fit.hpp"
+#include "state/schema/rule_check.hpp"
 #include "state/values/row_errors.hpp"
 #include "state/values/stored_schema.hpp"
 
@@ -133,6 +134,30 @@ class IndexComparison {
   std::optional<Error> error_;
 };
 
+Result<ExaminedIndex> examine_rule(files::File& file, const state::Content& content, const state::RuleAt& at,
+                                   const detail::RuleDeclaration* declared) {
+  ExaminedIndex examined{
+      .name = index_table(at.name, at.rule.name), .with_functions = declared != nullptr, .is_rule = true};
+  if (at.rule.phase == state::StoredRule::Phase::spoiled)
+    examined.problem = "the total " + examined.name + " waits to be built again";
+  if (declared == nullptr || !examined.problem.empty()) return examined;
+  state::StoredTree other = tree_named(file, content, state::RuleCheck::other_table(at));
+  std::optional<Error> error;
+  state::RuleCheck check(at, *declared, [&](std::string_view key) {
+    const auto found = other.get(key);
+    if (!found) error = found.error();
+    return found && *found;
+  });
+  auto read = tree_named(file, content, std::string(at.name)).each(std::bind_front(&state::RuleCheck::add_row, &check));
+  if (read && at.rule.kind == state::RuleKind::total)
+    read = other.each(std::bind_front(&state::RuleCheck::add_group, &check));
+  if (!read || error) return fail(read ? *error : read.error());
+  check.finish();
+  examined.has_unreadable_row = !check.problem() && check.unreadable();
+  examined.problem = check.problem().value_or(check.unreadable().value_or(""));
+  return examined;
+}
+
 }  // namespace
 
 Result<std::vector<ExaminedIndex>> examine_indexes(files::File& file, const state::Content& content,
@@ -156,6 +181,12 @@ Result<std::vector<ExaminedIndex>> examine_indexes(files::File& file, const stat
       examined.push_back({own, declared != nullptr,
                           problem->empty() ? "" : fmt::format("the index {} {}", own, *problem),
                           comparison.has_unreadable_row()});
+    }
+    for (const state::StoredRule& rule : stored.rules()) {
+      const auto one =
+          examine_rule(file, content, {name, stored, rule}, fits ? state::find_rule(*table, rule.name) : nullptr);
+      if (!one) return fail(one.error());
+      examined.push_back(*one);
     }
   }
   return examined;

@@ -1,4 +1,4 @@
-// Compares the indexes in the data file of a stopped member with their rows.
+// Compares the indexes and rules in the data file of a stopped member with their rows.
 #pragma once
 
 #include <string>
@@ -18,6 +18,7 @@ struct ExaminedIndex {
   bool with_functions = false;
   std::string problem = {};         ///< the first one; empty if there is none
   bool has_unreadable_row = false;  ///< that is the problem, so nothing is known about the index
+  bool is_rule = false;             ///< without its functions, a rule is not examined
 };
 
 /// `content` is what read_unchecked_content() has found in `file`. Leaves out the indexes that are being removed. Needs

@@ -10,6 +10,7 @@
 //   renamed  has no indexes, calls the city of a user `town`, and gives `relocate` other parameters
 //   timers   has commands that start timers
 //   values   has tables with UUIDs, decimals, enumerations and times, and a sequence
+//   company  has tables with rules; `headless` drops one of them, and `misruled` changes two, as it must not
 // With CORRECTABLE in the environment, the program adds model::correctable().
 #include <chrono>
 #include <cstdlib>
@@ -20,6 +21,7 @@
 #include <variant>
 #include <vector>
 
+#include "../model/company.hpp"
 #include "flotilla/model.hpp"
 #include "flotilla/model/import.hpp"
 #include "flotilla/redis.hpp"
@@ -220,6 +222,22 @@ void add_values(Commands& commands) {
   commands.add(model::Query<Bill(Bill)>{"same"}, [](model::Reader, const Bill& bill) { return bill; });
 }
 
+void add_company(Commands& commands) {
+  namespace company = model_test::company;
+  const auto add = [&](const auto& table) {
+    commands.add(table).add(model::import_into(table)).add(model::correctable(table));
+  };
+  add(is_version("headless") ? model::table<std::string, company::Team>("teams", model::dropped(company::by_head))
+                             : company::teams);
+  add(company::people);
+  add(company::locks);
+  if (!is_version("misruled")) return add(company::tasks);
+  constexpr auto hours = &company::Task::hours;
+  commands.add(model::table<company::TaskKey, company::Task>(
+      "tasks", company::of_owner, model::reference("has_reviewer", company::people, hours).unindexed(),
+      model::total("effort").sum(hours, hours)));
+}
+
 void add_plans(Commands& commands) {
   commands.add(Command<void(int, int, std::string, std::string)>{"plan"},
                [](WriteTxn& txn, int count, int seconds, const std::string& command, const std::string& argument) {
@@ -273,6 +291,7 @@ int main(int count, char** arguments) {
       .add(model::import_duplicates());
   if (is_version("payments")) add_payments(commands);
   if (is_version("values")) add_values(commands);
+  if (is_version("company") || is_version("headless") || is_version("misruled")) add_company(commands);
   if (is_version("clearing")) {
     commands.add("clear",
                  [](WriteTxn& txn, const Args& args) -> Result<Bytes> { return txn.table(args[0]).clear(), Bytes(); });

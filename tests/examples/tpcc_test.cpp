@@ -72,6 +72,15 @@ TEST_CASE("tpcc: an order with a bad item is rolled back, and its error has the 
   CHECK(model::error_as<model::Missing>(unknown.error()).value_or(model::Missing()).table == "customer");
 }
 
+TEST_CASE("tpcc: an item cannot be removed while it is in stock") {
+  static constexpr flotilla::Command<void()> discontinue{"discontinue"};
+  Program program = month_two_program();
+  auto scratch = loaded_scratch(program.commands.add(discontinue, [](WriteTxn& txn) { Two::items(txn).remove(7); }));
+  const auto refused = scratch.call(discontinue);
+  REQUIRE(!refused);
+  CHECK(model::error_as<model::Dangling>(refused.error()).value_or(model::Dangling()).key == "(1, 7)");
+}
+
 TEST_CASE("tpcc: each condition notices its kind of damage") {
   using Numbers = std::set<int>;
   CHECK(violated_after([](WriteTxn&) {}) == Numbers{});

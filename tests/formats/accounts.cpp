@@ -4,6 +4,7 @@
 //   wider    has large balances, and adds an index by city
 //   dropped  also drops the index by rank
 //   moved    is `wider` with another name for the table, which needs release 1.2
+//   ruled    is `wider` with a check and a total, which need release 1.2; `unruled` drops them
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
@@ -95,6 +96,13 @@ Commands program_of(std::string_view version) {
   static constexpr auto moved =
       model::table<int, Large>("customers", model::was("accounts"), widened, by_name, by_rank, by_city);
   if (version == "moved") return program_with(moved);
+  constexpr auto is_covered = model::check("is_covered", [](const Large& row) { return row.balance >= 0; });
+  constexpr auto deposits = model::total("deposits", &Large::city).sum(&Large::balance);
+  static constexpr auto ruled =
+      model::table<int, Large>("accounts", widened, by_name, by_rank, by_city, is_covered, deposits);
+  static constexpr auto unruled = model::table<int, Large>("accounts", widened, by_name, by_rank, by_city,
+                                                           model::dropped(is_covered), model::dropped(deposits));
+  if (version.ends_with("ruled")) return program_with(version == "ruled" ? ruled : unruled);
 #endif
   return version == "first" ? program_with(first) : program_with(version == "dropped" ? dropped : wider);
 }

@@ -259,5 +259,56 @@ class NewEntries(Case):
         self.check_agreement()
 
 
+class Rules(Case):
+    def widened(self, *releases):
+        for member, release in zip(self.cluster(*releases), releases):
+            restart(member, release('wider'))
+        self.members[0].run('migrate')
+        return list(self.members)
+
+    def test_rules_wait_for_an_old_voter(self):
+        leader, other, last = self.widened(new, new, old)
+        for member in leader, other:
+            restart(member, new('ruled'))
+        lead(leader)
+        self.assertEqual(attempt(leader, 'migrate').returncode, 1)
+        leader.run('call', 'set_balance', 7, '--', -1)
+        self.assertNotIn('accounts.deposits', self.check_agreement()['tables'])
+        restart(last, new('ruled'))
+        self.assertIn('the row 7 of accounts does not pass', attempt(leader, 'migrate').stderr)
+        leader.run('call', 'set_balance', 7, 1)
+        leader.run('migrate')
+        self.assertEqual(len(self.check_agreement()['tables']['accounts.deposits']), 2)
+
+    def test_an_old_learner_stops_before_a_rule_and_an_old_client_goes_on(self):
+        leader, = self.widened(new)
+        learner = self.add(old('wider'), '--join', leader.address, '--learner')
+        learner.wait()
+        settle(learner)
+        restart(leader, new('ruled'))
+        leader.run('migrate')
+        client = old('wider')
+        self.assertIn('violated', client.attempt('call', '-c', leader.address, 'set_balance', 7, '--', -1).stderr)
+        client.run('call', '-c', leader.address, 'set_balance', 7, 70)
+        self.assertEqual(json.loads(client.run('get', '-c', leader.address, 'accounts', 7))['balance'], 70)
+        wait_until('the learner says why it cannot go on', lambda: 'version 7' in learner.log.read_text())
+        self.check_never_diverged(learner)
+        restart(learner, new('ruled'), Member.kill)
+        self.check_agreement()
+
+    def test_the_old_release_opens_a_database_only_without_rules(self):
+        member, = self.widened(new)
+        restart(member, new('ruled'))
+        member.run('migrate')
+        member.close()
+        member.start(old('wider'))
+        wait_until('it has refused the format', lambda: 'version 7' in member.log.read_text())
+        restart(member, new('unruled'), Member.kill)
+        member.run('migrate')
+        restart(member, old('wider'))
+        member.run('call', 'set_balance', 7, '--', -1)
+        self.check_never_diverged(member)
+
+
 if __name__ == '__main__':
     unittest.main(argv=sys.argv[:1] + sys.argv[3:])

@@ -1,11 +1,12 @@
 # Tables with a stored schema: flotilla/model.hpp.
 model_tests = {
-  'model': ['tables_test.cpp', 'types_test.cpp', 'property_test.cpp'],
+  'model': ['tables_test.cpp', 'types_test.cpp', 'property_test.cpp', 'selections_test.cpp', 'rules_sqlite_test.cpp'],
   'schema': ['fit_test.cpp', 'lagging_leader_test.cpp', 'steps_test.cpp', 'upgrade_test.cpp'],
-  'schema_edits': ['changes_test.cpp', 'meaning_test.cpp', 'repair_test.cpp'],
+  'schema_edits': ['changes_test.cpp', 'meaning_test.cpp', 'repair_test.cpp', 'rules_test.cpp'],
 }
 foreach name, sources : model_tests
-  test(name, executable('test_' + name, sources, dependencies: [flotilla_testing_dep, member_dep, test_dep]), suite: 'unit', timeout: 120)
+  test(name, executable('test_' + name, sources, dependencies: [flotilla_testing_dep, member_dep, test_dep, dependency('sqlite3')]),
+    suite: 'unit', timeout: 120)
 endforeach
 test('model_calls', executable('test_model_calls', 'calls_test.cpp', 'queries_test.cpp', 'shared_runs_test.cpp', 'tokens_test.cpp',
   dependencies: [servers_dep, test_dep]),

@@ -1,9 +1,9 @@
 // Runs the workload of examples/tpcc on SQLite, and on one member with hand-made or with declared indexes, the latter also with a write buffer.
+// With `--compare references`, it measures what the foreign keys of TPC-C cost instead.
 // docs/performance.md has the method.
 //
-//   contest [--rounds N] [--milliseconds N] [--warehouses N] [--items N] [--customers N] [--directory DIR]
+//   contest [--compare indexes|references] [--rounds N] [--milliseconds N] [--warehouses N] [--items N] [--customers N] [--directory DIR]
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -27,13 +27,44 @@ namespace {
 using flotilla::bench::median;
 using Clock = std::chrono::steady_clock;
 
-constexpr std::array<std::string_view, 4> contender_names{"SQLite", "hand-made", "declared", "declared, buffer"};
-using Contenders = std::array<std::unique_ptr<Contender>, contender_names.size()>;
-
 /// Has one value for each round.
 struct Figures {
   std::vector<double> rate, processor_us, disk_kib;
 };
+
+struct Contest {
+  struct Ratio {
+    std::string_view name;
+    std::size_t ours, theirs;
+    std::vector<double> Figures::*figure = &Figures::rate;
+  };
+  std::vector<std::string_view> names;
+  std::vector<std::shared_ptr<Contender>> contenders;
+  std::vector<Ratio> ratios;
+};
+
+Contest contest_of(std::string_view compared, const std::filesystem::path& in, const Scale& scale) {
+  constexpr std::size_t buffer_bytes = 64U << 20;
+  if (compared == "indexes") {
+    return {{"SQLite", "hand-made", "declared", "declared, buffer"},
+            {on_sqlite(in / "sqlite", scale), on_hand_made_indexes(in / "hand-made", scale),
+             on_declared_indexes(in / "declared", scale, 0), on_declared_indexes(in / "buffer", scale, buffer_bytes)},
+            {{"rate, declared / SQLite", 2, 0},
+             {"rate, buffer / SQLite", 3, 0},
+             {"rate, declared / hand-made (>= 0.95)", 2, 1},
+             {"processor, declared / hand-made", 2, 1, &Figures::processor_us}}};
+  }
+  if (compared != "references") throw std::invalid_argument("--compare takes indexes or references");
+  return {{"SQLite, foreign keys", "none", "references", "none, buffer", "references, buffer"},
+          {on_sqlite(in / "sqlite", scale, true), on_declared_indexes(in / "none", scale, 0),
+           on_declared_references(in / "references", scale, 0),
+           on_declared_indexes(in / "none-buffer", scale, buffer_bytes),
+           on_declared_references(in / "references-buffer", scale, buffer_bytes)},
+          {{"rate, references / none (>= 0.85)", 2, 1},
+           {"  with buffers", 4, 3},
+           {"rate, references / SQLite", 2, 0},
+           {"  with a buffer", 4, 0}}};
+}
 
 struct Usage {
   double processor_us;
@@ -63,14 +94,14 @@ void measure(Contender& contender, Random random, int in_flight, std::chrono::mi
   figures.disk_kib.push_back((after.disk_kib - before.disk_kib) / done);
 }
 
-void compare_results(const Contenders& contenders) {
+void compare_results(const Contest& contest) {
   std::vector<Tally> tallies;
-  for (const auto& contender : contenders) {
+  for (const auto& contender : contest.contenders) {
     Random random(0);
     tallies.push_back(contender->run(random, 1, [](std::int64_t begun) { return begun < 2000; }));
     contender->checkpoint();
     if (tallies.back() != tallies.front())
-      throw std::runtime_error(fmt::format("{} has other results than SQLite", contender_names.at(tallies.size() - 1)));
+      throw std::runtime_error(fmt::format("{} has other results than SQLite", contest.names.at(tallies.size() - 1)));
   }
   fmt::print("all give the same results for {} transactions\n", tallies.front().done);
 }
@@ -82,8 +113,9 @@ void print_ratio(std::string_view name, const std::vector<double>& ours, const s
   fmt::print("{:<37} {:.2f} (rounds: {:.2f} to {:.2f})\n", name, median(ratios), *low, *high);
 }
 
-void compare_speed(const Contenders& contenders, int in_flight, int rounds, std::chrono::milliseconds time) {
-  std::array<Figures, contender_names.size()> figures;
+void compare_speed(const Contest& contest, int in_flight, int rounds, std::chrono::milliseconds time) {
+  const auto& contenders = contest.contenders;
+  std::vector<Figures> figures(contenders.size());
   for (int round = 0; round < rounds; ++round) {
     for (std::size_t turn = 0; turn < contenders.size(); ++turn) {
       const std::size_t at = round % 2 == 0 ? turn : contenders.size() - 1 - turn;
@@ -92,13 +124,11 @@ void compare_speed(const Contenders& contenders, int in_flight, int rounds, std:
   }
   fmt::print("\n{:2} in flight, medians   transactions/s   processor us each   disk KiB each\n", in_flight);
   for (std::size_t at = 0; at < figures.size(); ++at) {
-    fmt::print("{:<22} {:>15.0f} {:>19.1f} {:>15.1f}\n", contender_names.at(at), median(figures.at(at).rate),
+    fmt::print("{:<22} {:>15.0f} {:>19.1f} {:>15.1f}\n", contest.names.at(at), median(figures.at(at).rate),
                median(figures.at(at).processor_us), median(figures.at(at).disk_kib));
   }
-  print_ratio("rate, declared / SQLite", figures[2].rate, figures[0].rate);
-  print_ratio("rate, buffer / SQLite", figures[3].rate, figures[0].rate);
-  print_ratio("rate, declared / hand-made (>= 0.95)", figures[2].rate, figures[1].rate);
-  print_ratio("processor, declared / hand-made", figures[2].processor_us, figures[1].processor_us);
+  for (const auto& [name, ours, theirs, figure] : contest.ratios)
+    print_ratio(name, figures.at(ours).*figure, figures.at(theirs).*figure);
   std::fflush(stdout);
 }
 
@@ -107,17 +137,16 @@ void compare_all(Flags flags) {
   const int rounds = flags.number("--rounds", 8);
   const std::chrono::milliseconds time(flags.number("--milliseconds", 3000));
   const std::string parent = flags.text("--directory", std::filesystem::temp_directory_path());
+  const std::string compared = flags.text("--compare", "indexes");
   flags.expect_no_more();
   const flotilla::bench::RunDirectory directory(parent);
-  const Contenders contenders{on_sqlite(directory.path() / "sqlite", scale),
-                              on_hand_made_indexes(directory.path() / "hand-made", scale),
-                              on_declared_indexes(directory.path() / "declared", scale, 0),
-                              on_declared_indexes(directory.path() / "buffer", scale, 64U << 20)};
-  compare_results(contenders);
-  for (const int in_flight : {1, 64}) compare_speed(contenders, in_flight, rounds, time);
+  const Contest contest = contest_of(compared, directory.path(), scale);
+  const auto& contenders = contest.contenders;
+  compare_results(contest);
+  for (const int in_flight : {1, 64}) compare_speed(contest, in_flight, rounds, time);
   for (std::size_t at = 0; at < contenders.size(); ++at) {
     if (!contenders.at(at)->is_consistent())
-      throw std::runtime_error(fmt::format("{} violates a consistency condition", contender_names.at(at)));
+      throw std::runtime_error(fmt::format("{} violates a consistency condition", contest.names.at(at)));
   }
   fmt::print("\nthe consistency conditions hold\n");
 }

@@ -18,9 +18,12 @@ class Contender {
   virtual bool is_consistent() = 0;
 };
 
-std::unique_ptr<Contender> on_sqlite(const std::filesystem::path& file, const Scale& scale);
+std::unique_ptr<Contender> on_sqlite(const std::filesystem::path& file, const Scale& scale,
+                                     bool has_foreign_keys = false);
 std::unique_ptr<Contender> on_hand_made_indexes(const std::filesystem::path& directory, const Scale& scale);
 std::unique_ptr<Contender> on_declared_indexes(const std::filesystem::path& directory, const Scale& scale,
                                                std::size_t write_buffer_bytes);
+std::unique_ptr<Contender> on_declared_references(const std::filesystem::path& directory, const Scale& scale,
+                                                  std::size_t write_buffer_bytes);
 
 }  // namespace tpcc

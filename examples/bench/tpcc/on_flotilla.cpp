@@ -6,6 +6,7 @@
 #include "runs.hpp"
 #include "tpcc/assembly.hpp"
 #include "tpcc/terminals.hpp"
+#include "unreferenced.hpp"
 
 namespace tpcc {
 namespace {
@@ -45,6 +46,11 @@ std::unique_ptr<Contender> on_hand_made_indexes(const std::filesystem::path& dir
 
 std::unique_ptr<Contender> on_declared_indexes(const std::filesystem::path& directory, const Scale& scale,
                                                std::size_t write_buffer_bytes) {
+  return std::make_unique<OnFlotilla>(directory, scale, program_of<unreferenced::Schema>(), write_buffer_bytes);
+}
+
+std::unique_ptr<Contender> on_declared_references(const std::filesystem::path& directory, const Scale& scale,
+                                                  std::size_t write_buffer_bytes) {
   return std::make_unique<OnFlotilla>(directory, scale, program_of<month_one::Schema>(), write_buffer_bytes);
 }
 

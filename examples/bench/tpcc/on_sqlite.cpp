@@ -17,18 +17,27 @@ pragma secure_delete=off; pragma wal_autocheckpoint=16000)";
 
 constexpr const char* tables = R"(
 create table warehouse(w integer primary key, name, street_1, street_2, city, state, zip, tax, ytd);
-create table district(w, d, name, street_1, street_2, city, state, zip, tax, ytd, next_order, primary key(w, d))
-  without rowid;
+create table district(w, d, name, street_1, street_2, city, state, zip, tax, ytd, next_order, primary key(w, d),
+  foreign key(w) references warehouse deferrable initially deferred) without rowid;
 create table customer(w, d, c, first, middle, last, street_1, street_2, city, state, zip, phone, since, credit,
-  credit_limit, discount, balance, ytd_payment, payments, deliveries, data, primary key(w, d, c));
-create table history(c_w, c_d, c, w, d, paid, amount, data);
-create table new_order(w, d, o, primary key(w, d, o)) without rowid;
-create table orders(w, d, o, c, entered, carrier, line_count, all_local, primary key(w, d, o)) without rowid;
+  credit_limit, discount, balance, ytd_payment, payments, deliveries, data, primary key(w, d, c),
+  foreign key(w, d) references district deferrable initially deferred);
+create table history(c_w, c_d, c, w, d, paid, amount, data,
+  foreign key(c_w, c_d, c) references customer deferrable initially deferred,
+  foreign key(w, d) references district deferrable initially deferred);
+create table new_order(w, d, o, primary key(w, d, o),
+  foreign key(w, d, o) references orders deferrable initially deferred) without rowid;
+create table orders(w, d, o, c, entered, carrier, line_count, all_local, primary key(w, d, o),
+  foreign key(w, d, c) references customer deferrable initially deferred) without rowid;
 create table order_line(w, d, o, number, item, supplier, delivered, quantity, amount, info,
-  primary key(w, d, o, number)) without rowid;
+  primary key(w, d, o, number),
+  foreign key(w, d, o) references orders deferrable initially deferred,
+  foreign key(supplier, item) references stock deferrable initially deferred) without rowid;
 create table item(id integer primary key, image, name, price, data);
 create table stock(w, item, quantity, ytd, orders, remote, data, i1, i2, i3, i4, i5, i6, i7, i8, i9, i10,
-  primary key(w, item));
+  primary key(w, item),
+  foreign key(w) references warehouse deferrable initially deferred,
+  foreign key(item) references item deferrable initially deferred);
 create index customer_by_name on customer(w, d, last, first, c);
 create index order_by_customer on orders(w, d, c, o))";
 
@@ -43,7 +52,7 @@ union all select 4 from district x where (select sum(line_count) from orders whe
 
 class OnSqlite final : public Contender {
  public:
-  OnSqlite(const std::filesystem::path& file, const Scale& scale) : sql_(file), scale_(scale) {
+  OnSqlite(const std::filesystem::path& file, const Scale& scale, bool has_foreign_keys) : sql_(file), scale_(scale) {
     sql_.execute(pragmas);
     sql_.execute("begin");
     sql_.execute(tables);
@@ -55,6 +64,7 @@ class OnSqlite final : public Contender {
       }
     }
     sql_.execute("commit; analyze");
+    sql_.execute(has_foreign_keys ? "pragma foreign_keys=on" : "pragma foreign_keys=off");
   }
 
   Tally run(Random& random, int in_flight, const GoesOn& goes_on) override {
@@ -133,6 +143,7 @@ class OnSqlite final : public Contender {
 }  // namespace
 }  // namespace tpcc::sqlite
 
-std::unique_ptr<tpcc::Contender> tpcc::on_sqlite(const std::filesystem::path& file, const Scale& scale) {
-  return std::make_unique<sqlite::OnSqlite>(file, scale);
+std::unique_ptr<tpcc::Contender> tpcc::on_sqlite(const std::filesystem::path& file, const Scale& scale,
+                                                 bool has_foreign_keys) {
+  return std::make_unique<sqlite::OnSqlite>(file, scale, has_foreign_keys);
 }

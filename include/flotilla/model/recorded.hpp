@@ -80,6 +80,7 @@ class RecordedTable {
     std::string name;
     std::string target;
     bool has_index = false;
+    bool is_in_key = false;
   };
   std::vector<Reference> references() const;
   /// Adds the tag of the present layout to an encoded row.

@@ -112,6 +112,11 @@ void add_versions(Lines& lines, const repair::Examination& found) {
 void add_indexes(Lines& lines, const repair::Examination& found) {
   for (const repair::ExaminedIndex& index : found.indexes) {
     if (!index.problem.empty()) continue;
+    if (index.is_rule) {
+      lines.add("rule", "{}: {}", printable(index.name),
+                index.with_functions ? "holds" : "not checked, because this program lacks its functions");
+      continue;
+    }
     lines.add("index", "{}: {}", printable(index.name),
               index.with_functions ? "has the keys that this program computes"
                                    : "fits its rows, but this program lacks the functions to check its keys");

@@ -8,6 +8,7 @@
 #include "cli/common/bytes.hpp"
 #include "cli/common/connection.hpp"
 #include "cli/common/pipes.hpp"
+#include "cli/rows/reference_order.hpp"
 #include "cli/rows/targets.hpp"
 #include "cli/rows/transfer.hpp"
 #include "flotilla/model/import.hpp"
@@ -100,10 +101,17 @@ class Export {
       return fail(Errc::closed, "the view has ended, because its member was lost or the output took nothing for 30 s");
     for (const Event& event : news.events) {
       if (event.table != table_) begin_table(event.table);
-      if (!writer_) continue;
-      if (auto written = writer_(event.key, event.value, text_); !written) return written;
-      ++rows_;
+      const std::size_t line_start = text_.size();
+      Result<void> written = writer_ ? writer_(event.key, event.value, text_) : Result<void>();
+      if (written && words_.all) written = order_.add(table_, {event.key, event.value}, text_, line_start);
+      if (!written) return written;
+      if (writer_) ++rows_;
     }
+    if (auto flushed = flush(); !flushed || !news.position.index) return flushed;
+    return order_.finish(text_, [this] { return flush(); });
+  }
+
+  Result<void> flush() {
     file_.is_terminal() ? void(text_ = for_terminal(text_)) : progress_.show(rows_);
     return file_.write(text_).map([this] { text_.clear(); });
   }
@@ -117,7 +125,8 @@ class Export {
     if (!has_ended_) return;
     ended_.set_value(written.map([&] {
       return fmt::format("Exported {}, as of entry {}.{}\n", count_of_rows(rows_), news.position.index.value,
-                         has_met_redis_ ? " The keys of the Redis server are left out." : "");
+                         has_met_redis_ ? " The keys of the Redis server are left out." : "") +
+             (words_.all ? order_.warning() : "");
     }));
   }
 
@@ -130,6 +139,7 @@ class Export {
   std::string table_;
   detail::rows::Writer writer_;
   std::string text_;
+  ReferenceOrder order_{kinds_.recorded};
   std::uint64_t rows_ = 0;
   RowProgress progress_;
   std::chrono::steady_clock::time_point heard_at_ = std::chrono::steady_clock::now();

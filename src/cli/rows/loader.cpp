@@ -8,6 +8,7 @@
 #include <xxhash.h>
 
 #include "base/printable.hpp"
+#include "cli/rows/reference_order.hpp"
 #include "flotilla/model/errors.hpp"
 #include "flotilla/model/import.hpp"
 #include "flotilla/standard.hpp"
@@ -255,6 +256,7 @@ Result<void> RowLoader::land() {
                                : at_line(rows_[refused.number - 1].after.line, refused.why);
   if (result) return recover(Error(Errc::overloaded, "another import of these rows is running"));
   if (!is_lasting(result.error())) return recover(result.error());
+  if (const auto dangling = explain_dangling(result.error())) return fail(*dangling);
   // Smaller batches fit into an entry, or show which row is the cause.
   const bool may_be_row = result.error() == Errc::entry_too_large || result.error() == Errc::invalid_argument;
   if (count > 1 && may_be_row) return batch_bytes_ /= 2, Result<void>();

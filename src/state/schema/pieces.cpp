@@ -186,8 +186,12 @@ class Piece {
   bool compare(const IndexComparisons& work) {
     if (work.pass > 0) return compare_pairs(work.indexes[work.pass - 1]);
     if (step_.kind == StepKind::layout) return convert_rows(work.indexes);
-    return !table_.offers(step_.name) ||
-           scan([&](std::string_view key, std::string_view row) { compare_row(work.indexes, key, row); });
+    const bool is_reference = table_.rule(step_.name) != nullptr;
+    if (!table_.offers(step_.name) && !is_reference) return true;
+    return scan([&](std::string_view key, std::string_view row) {
+      if (is_reference) judge_row(key, row);
+      compare_row(work.indexes, key, row);
+    });
   }
 
   std::vector<std::pair<Bytes, Bytes>> pairs_of(const std::string& index, std::string_view key, std::string_view row) {

@@ -145,7 +145,8 @@ std::vector<RecordedTable::Reference> RecordedTable::references() const {
   std::vector<Reference> all;
   for (const state::StoredRule& rule : parts_->stored.rules()) {
     if (rule.kind == state::RuleKind::reference)
-      all.push_back({rule.name, rule.target, parts_->stored.offers(rule.name)});
+      all.push_back(
+          {rule.name, rule.target, parts_->stored.offers(rule.name), rule.place != detail::ReferencePlace::anywhere});
   }
   return all;
 }

@@ -14,7 +14,7 @@ std::optional<std::string> apply_rules(WriteTxn& txn, const std::string& name, c
   const RunningStep& step = table.step.value();
   for (const StoredRule& rule : table.rules()) {
     const bool is_total = rule.kind == RuleKind::total;
-    if (applies_rule(step.kind) ? rule.name != step.name : is_total) continue;
+    if (step.kind == StepKind::layout ? is_total : rule.name != step.name) continue;
     const std::vector<Bytes> marks = marks_of(*find_rule(*find_table(running_program(), name), rule.name), key, row);
     const auto has_target = [&](std::string_view mark) { return txn.table(rule.target).contains(mark); };
     if (const auto error = RuleAt{name, table, rule}.judge(key, marks, has_target)) return error->what();

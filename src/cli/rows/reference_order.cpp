@@ -1,0 +1,181 @@
+#include "cli/rows/reference_order.hpp"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+#include <system_error>
+#include <tuple>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "base/declarations.hpp"
+#include "encoding/typed_json.hpp"
+#include "flotilla/model/errors.hpp"
+#include "state/values/stored_schema.hpp"
+
+namespace flotilla::cli {
+namespace {
+
+constexpr std::uint64_t spool_piece_bytes = 1U << 20;
+
+std::string spool_directory() {
+  const char* const directory = std::getenv("TMPDIR");
+  return directory != nullptr && *directory != '\0' ? directory : "/tmp";
+}
+
+tl::unexpected<Error> spool_failure() {
+  const std::string why = std::generic_category().message(errno);
+  return fail(Errc::io_error,
+              fmt::format("rows with references wait in a temporary file in {}, which has failed: {}. Set "
+                          "TMPDIR to a directory with room for them",
+                          spool_directory(), why));
+}
+
+std::shared_ptr<std::FILE> open_row_spool() {
+  std::string path = spool_directory() + "/flotilla-export-XXXXXX";
+  const int descriptor = ::mkstemp(path.data());
+  if (descriptor < 0) return nullptr;
+  ::unlink(path.c_str());
+  std::FILE* const file = ::fdopen(descriptor, "w+");
+  if (file == nullptr) return ::close(descriptor), nullptr;
+  return {file, [](std::FILE* open) { std::fclose(open); }};
+}
+
+}  // namespace
+
+ReferenceOrder::ReferenceOrder(const std::vector<model::RecordedTable>& tables) {
+  for (const model::RecordedTable& table : tables) {
+    if (!table.references().empty()) waiting_.emplace(table.name(), Waiting{&table});
+  }
+  for (auto& [name, from] : waiting_) {
+    std::vector<const Waiting*> met{&from};
+    for (std::size_t at = 0; at < met.size(); ++at) {
+      for (const auto& reference : met[at]->table->references()) {
+        const auto to = waiting_.find(reference.target);
+        if (to != waiting_.end() && from.reaches.insert(to->first).second) met.push_back(&to->second);
+      }
+    }
+  }
+  for (auto& [name, from] : waiting_) {
+    for (const auto& reference : from.table->references()) {
+      const auto to = waiting_.find(reference.target);
+      if (to == waiting_.end() || !to->second.reaches.contains(name)) continue;
+      if (reference.has_index || reference.is_in_key) {
+        links_.emplace(index_table(name, reference.name), Link{&from, &to->second, reference.is_in_key});
+      } else {
+        unordered_.insert(index_table(name, reference.name));
+      }
+    }
+  }
+}
+
+ReferenceOrder::Lines& ReferenceOrder::Waiting::lines_of(std::string_view key) {
+  if (!is_in_cycle()) return rows[{}];
+  const auto value = table->key_type().value_of_key(key);
+  const auto in_index = value ? encoding::key_of_value(table->key_type(), *value, false) : std::nullopt;
+  return rows[in_index ? in_index->bytes : Bytes(key)];
+}
+
+Result<void> ReferenceOrder::add(std::string_view table, KeyValue pair, std::string& text, std::size_t line_start) {
+  if (const auto link = links_.find(table); link != links_.end() && !link->second.is_in_key) {
+    const std::string_view key = state::row_key_of_entry(false, pair.first, pair.second);
+    Lines& target = link->second.to->rows[Bytes(pair.first.substr(0, pair.first.size() - key.size()))];
+    link->second.from->lines_of(key).needs.push_back({&target, &link->first});
+  }
+  const auto waiting = waiting_.find(table);
+  if (waiting == waiting_.end()) return {};
+  if (!spool_) spool_ = open_row_spool();
+  const std::size_t bytes = text.size() - line_start;
+  if (!spool_ || std::fwrite(text.data() + line_start, 1, bytes, spool_.get()) != bytes) return spool_failure();
+  text.resize(line_start);
+  Lines& lines = waiting->second.lines_of(pair.first);
+  if (lines.bytes == 0) lines.offset = spooled_bytes_;
+  lines.bytes += bytes;
+  spooled_bytes_ += bytes;
+  return {};
+}
+
+/// Uses up the needs. It has a stack of its own, because a chain of rows can be long.
+void ReferenceOrder::find_depth(Lines& first) {
+  for (std::vector<Lines*> path{&first}; !path.empty();) {
+    Lines& row = *path.back();
+    row.depth = std::max<std::size_t>(row.depth, 1);
+    row.is_on_path = !row.needs.empty();
+    if (row.needs.empty()) {
+      path.pop_back();
+    } else if (const auto [target, reference] = row.needs.back(); target->depth == 0) {
+      path.push_back(target);
+    } else {
+      if (!target->is_on_path) row.depth = std::max(row.depth, target->depth + 1);
+      if (target->is_on_path && target != &row) unordered_.insert(*reference);
+      row.needs.pop_back();
+    }
+  }
+}
+
+std::vector<const ReferenceOrder::Lines*> ReferenceOrder::in_order() {
+  for (const auto& [name, link] : links_) {
+    if (!link.is_in_key) continue;
+    for (auto& [key, row] : link.from->rows) {
+      auto target = link.to->rows.upper_bound(key);
+      if (target != link.to->rows.begin() && key.starts_with((--target)->first))
+        row.needs.push_back({&target->second, &name});
+    }
+  }
+  std::vector<std::tuple<std::size_t, std::size_t, std::uint64_t, const Lines*>> places;
+  for (auto& [name, waiting] : waiting_) {
+    // Together with itself, a table reaches more tables than each of its targets outside its cycle.
+    const std::size_t rank = waiting.reaches.size() + (waiting.is_in_cycle() ? 0 : 1);
+    for (auto& [key, row] : waiting.rows) {
+      find_depth(row);
+      places.emplace_back(rank, row.depth, row.offset, &row);
+    }
+  }
+  std::ranges::sort(places);
+  std::vector<const Lines*> ordered;
+  for (const auto& place : places) ordered.push_back(std::get<const Lines*>(place));
+  return ordered;
+}
+
+Result<void> ReferenceOrder::finish(std::string& text, const std::function<Result<void>()>& flush) {
+  if (!spool_) return {};
+  if (std::fflush(spool_.get()) != 0) return spool_failure();
+  for (const Lines* const lines : in_order()) {
+    for (std::uint64_t done = 0; done < lines->bytes; done += spool_piece_bytes) {
+      const std::size_t bytes = std::min(lines->bytes - done, spool_piece_bytes), start = text.size();
+      text.resize(start + bytes);
+      const ssize_t read =
+          ::pread(::fileno(spool_.get()), text.data() + start, bytes, static_cast<off_t>(lines->offset + done));
+      if (std::cmp_not_equal(read, bytes)) return spool_failure();
+      if (text.size() < spool_piece_bytes) continue;
+      // A terminal would escape half a character.
+      std::string unfinished = text.substr(text.rfind('\n') + 1);
+      text.resize(text.size() - unfinished.size());
+      if (auto flushed = flush(); !flushed) return flushed;
+      text = std::move(unfinished);
+    }
+  }
+  return flush();
+}
+
+std::string ReferenceOrder::warning() const {
+  if (unordered_.empty()) return {};
+  return fmt::format(
+      "The rows could not be ordered by {}, because of a cycle. To import them, declare {} as "
+      "model::dropped() until the import is done.\n",
+      fmt::join(unordered_, " and "), unordered_.size() == 1 ? "that reference" : "these references");
+}
+
+std::optional<Error> explain_dangling(const Error& error) {
+  const auto dangling = model::error_as<model::Dangling>(error);
+  if (!dangling) return std::nullopt;
+  return Error(Errc::invalid_argument,
+               fmt::format("{}. Import that row first. If rows refer to each other in a cycle, declare {}.{} as "
+                           "model::dropped() and migrate. Then import again, and add the reference back",
+                           error.message(), dangling->table, dangling->rule));
+}
+
+}  // namespace flotilla::cli
