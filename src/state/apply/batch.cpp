@@ -445,7 +445,7 @@ Result<void> Batch::write_rows() {
   if (code == 0) code = state_.write_checksums();
   if (code == 0) {
     const std::size_t count = (applied_.index - before_) * Requests::removed_per_entry;
-    code = parts_.requests.remove_expired(rows, applied_.time, count + sweeps_ * Requests::removed_per_sweep);
+    code = parts_.requests.end_batch(rows, applied_.time, count + sweeps_ * Requests::removed_per_sweep);
   }
   if (code == 0) {
     code = rows.put(applied_key, encode(AppliedRow{applied_.index, applied_.term, applied_.time,

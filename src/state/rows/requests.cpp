@@ -24,6 +24,7 @@ std::uint64_t hash_of(const CommandPayload& command) {
 
 std::string encode(const Request& request) {
   std::string out;
+  out.reserve(4 * sizeof(std::uint64_t) + request.result.bytes.size());
   Encoder(out)
       .u64(request.expires)
       .u64(request.index.value)
@@ -96,12 +97,13 @@ int Requests::put(const Rows& rows, std::string_view id, const Request& request)
   if (code == 0) {
     const auto expired = decode_request(bytes);
     FLOTILLA_ASSERT(expired.has_value());
-    code = rows.remove(expiry_key(expired->expires, expired->index));
+    code = write_expiries(rows);  // the old one may be among them
+    if (code == 0) code = rows.remove(expiry_key(expired->expires, expired->index));
   }
   if (code != 0 && code != MDB_NOTFOUND) return code;
   const std::string row = encode(request);
   code = rows.put(key, row);
-  if (code == 0) code = rows.put(expiry_key(request.expires, request.index), id);
+  unwritten_expiries_.emplace_back(expiry_key(request.expires, request.index), id);
   next_expiry_ = std::min(next_expiry_, request.expires);
   if (effects_ != nullptr) effects_->add(Deed::Kind::request, id, row);
   return code;
@@ -119,7 +121,15 @@ int Requests::prolong(const Rows& rows, const RequestName& name, std::uint64_t t
   return put(rows, name.id, request);
 }
 
-int Requests::remove_expired(const Rows& rows, std::uint64_t time, std::size_t count) {
+int Requests::write_expiries(const Rows& rows) {
+  int code = 0;
+  for (const auto& [key, id] : unwritten_expiries_) code = code == 0 ? rows.put(key, id) : code;
+  unwritten_expiries_.clear();
+  return code;
+}
+
+int Requests::end_batch(const Rows& rows, std::uint64_t time, std::size_t count) {
+  if (const int code = write_expiries(rows); code != 0) return code;
   if (time < next_expiry_) return 0;
   std::vector<std::pair<std::string, std::string>> expired;
   std::uint64_t next = never;

@@ -16,6 +16,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "flotilla/error.hpp"
 #include "flotilla/types.hpp"
@@ -58,14 +59,19 @@ class Requests {
   int put(const Rows& rows, std::string_view id, const Request& request);
   /// Where put() records what it stores; nullptr: nowhere.
   void record_to(EffectRecorder* effects) noexcept { effects_ = effects; }
-  /// Removes at most `count` expired requests. Returns LMDB's code.
-  int remove_expired(const Rows& rows, std::uint64_t time, std::size_t count);
+  /// To be called at the end of each batch. Completes what put() has stored, and removes at most `count` expired requests.
+  /// Returns LMDB's code.
+  int end_batch(const Rows& rows, std::uint64_t time, std::size_t count);
   /// No request expires before this log time; 0 if unknown.
   std::uint64_t next_expiry() const noexcept { return next_expiry_; }
   /// Whether a row had a wrong checksum since the last call.
   bool take_damage() noexcept { return std::exchange(found_damage_, false); }
 
  private:
+  int write_expiries(const Rows& rows);
+
+  /// The rows that list the batch's requests by expiry. Written in turn with the requests, each would need a search from the root.
+  std::vector<std::pair<std::string, std::string>> unwritten_expiries_;
   std::uint64_t next_expiry_ = 0;
   bool found_damage_ = false;
   EffectRecorder* effects_ = nullptr;

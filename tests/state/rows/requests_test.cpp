@@ -186,6 +186,15 @@ TEST_CASE("members forget the same requests, even if they apply the log in diffe
   CHECK(std::stoi(alone.counted()) < 300);
 }
 
+TEST_CASE("an id that expires and is used again within one batch is remembered for its second call") {
+  Named rig;
+  const Entry first = rig.entry("order 1", "count", {"t", "k"});
+  rig.time += memory;
+  REQUIRE(rig.apply({first, rig.entry("order 1", "count", {"t", "k"}, 1)}));
+  CHECK(rig.count("order 1").value() == "2");
+  CHECK(rig.rows("expiry/") == 1);
+}
+
 TEST_CASE("every applied entry removes a few expired requests") {
   Named rig;
   std::vector<Entry> entries;
