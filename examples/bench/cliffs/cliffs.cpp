@@ -108,21 +108,23 @@ void request_ids(const Settings& settings, Figures& figures) {
     std::string (*id_of)(Number);
     Subject subject;
 
-    Seconds run(Number in_flight, Number count) {
-      return subject.run(in_flight, count, [this](Number number) {
+    Seconds run(Number count) {
+      return subject.run(256, count, [this](Number number) {
         return Call{"put", Random(number).below(1000), number, id_of(number)};
       });
     }
   };
   std::array all{Contender{"puts to 1,000 rows, 256 in flight", none, Subject(settings.directory)},
-                 Contender{"with ids that begin with the time, after 400,000", timed, Subject(settings.directory)},
-                 Contender{"with random ids, after 400,000", random, Subject(settings.directory)},
-                 Contender{"the same with a write buffer", random, Subject(settings.directory, buffer_bytes)}};
-  for (Contender& one : all) one.run(4096, &one == all.data() ? calls : remembered);
-  for (int round = 0; round < settings.rounds; ++round) {
+                 Contender{"with ids that begin with the time", timed, Subject(settings.directory)},
+                 Contender{"with random ids", random, Subject(settings.directory)},
+                 Contender{"with random ids and a write buffer", random, Subject(settings.directory, buffer_bytes)}};
+  const auto measure = [&](const std::string& which, Number count) {
     for (Contender& one : all)
-      figures.measure(one.name, &one == all.data() ? "" : all[0].name, calls, [&] { return one.run(256, calls); });
-  }
+      figures.measure(which + one.name, &one == all.data() ? "" : which + all[0].name, count,
+                      [&] { return one.run(count); });
+  };
+  measure("the first 400,000 (one round), ", remembered);
+  for (int round = 0; round < settings.rounds; ++round) measure("40,000 more, ", calls);
 }
 
 void queue(const Settings& settings, Figures& figures) {
