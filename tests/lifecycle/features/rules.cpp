@@ -52,8 +52,12 @@ class Rules final : public Feature {
     add({dropped_, added_}, folders, files(model::dropped(by_folder), model::dropped(has_size), model::dropped(usage)));
     add({"forget the rules", added_, Verdict::wrong, {"rule", "dropped"}, {dropped_}}, folders, files());
     add({"convert the rows", added_}, folders, files(scaled<1>, by_folder, has_size, usage));
-    add({"change the unit of a sum", added_, Verdict::wrong, {"usage"}}, folders,
-        files(scaled<8>, by_folder, has_size, usage));
+    add({.name = "change the unit of a sum",
+         .after = added_,
+         .verdict = Verdict::wrong,
+         .words = {"usage"},
+         .changes_writes = true},
+        folders, files(scaled<8>, by_folder, has_size, usage));
     add({"rename both tables", added_}, directories,
         model::table<int, File>("drive_files", model::was("drive"),
                                 model::reference("by_folder", directories, &File::folder).cascade(), has_size, usage));
