@@ -70,6 +70,7 @@ declare -A home=(
   ['fmt/']='src/ examples/ lib/'
   ['xxh']='src/ lib/redis/'
   ['lua\.h']='lib/redis/lua/'
+  ['sqlite3\.h']='lib/sql/ examples/bench/'
   ['CLI/']='src/cli/'
   ['toml']='src/cli/serve/config_file.cpp'
 )

@@ -29,6 +29,7 @@ nav:
           - docs/schema-changes.md
           - docs/reading.md
           - docs/queries.md
+          - docs/sql.md
           - docs/consumers.md
           - docs/tokens.md
           - docs/services.md

@@ -84,7 +84,8 @@ def build_wheel(wheel_directory: str, config_settings: object = None, metadata_d
     if not shutil.which("meson"):
         sys.exit(f"Flotilla's library is built with Meson, which is not on the PATH. {advice}")
     with tempfile.TemporaryDirectory() as build:
-        setup = ["meson", "setup", build, str(backend.root), "-Dunity=on", "-Dunity_size=8", "-Dlua=disabled"]
+        setup = ["meson", "setup", build, str(backend.root), "-Dunity=on", "-Dunity_size=8", "-Dlua=disabled",
+                 "-Dsqlite=disabled"]
         for command in [setup, ["meson", "compile", "-C", build, "flotilla-python"]]:
             if subprocess.call(command, env=outside_of_pip()) != 0:
                 sys.exit(f"Meson could not build Flotilla's library. {advice}")

@@ -18,6 +18,7 @@
 #include "flotilla/model/consumers.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "flotilla/replay.hpp"
+#include "flotilla/sql.hpp"
 #include "flotilla/version.h"
 
 namespace flotilla::cli {
@@ -107,7 +108,8 @@ int run(int count, char** words, const Commands& commands) {
   program.group = "A cluster";
   for (const auto add : {add_serve, add_status, add_top, add_members, add_compare, add_bench}) add(program);
   program.group = "Data";
-  for (const auto add : {add_data, add_query, add_watch, add_consumers, add_import_rows, add_export, add_import})
+  for (const auto add :
+       {add_data, add_query, add_sql, add_watch, add_consumers, add_import_rows, add_export, add_import})
     add(program);
   program.group = "Upkeep";
   for (const auto add : {add_migrate, add_timers, add_upkeep, add_verify, add_secret, add_token, add_completion})
@@ -223,6 +225,6 @@ datadir::Surroundings surroundings() {
 
 int flotilla::run_command_line(int count, char** words, const Commands& commands) {
   Commands all = commands;
-  all.add(model::tokens).add(model::consumers);
+  all.add(model::tokens).add(model::consumers).add(model::sql);
   return cli::run(count, words, all);
 }

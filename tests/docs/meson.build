@@ -11,4 +11,5 @@ test('docs_guide', executable('test_guide', 'guide_test.cpp', 'queries_guide_tes
 test('docs_sessions', find_program('sessions.py'), depends: ladder_programs, suite: 'release', timeout: 120,
   args: [meson.project_build_root(),
          files('../../README.md', '../../docs/start.md', '../../docs/http.md', '../../docs/redis.md', '../../docs/undo.md',
+               '../../docs/sql.md',
                '../../docs/import.md', '../../docs/migrating.md', '../../examples/README.md', '../../examples/auction/README.md')])

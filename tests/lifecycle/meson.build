@@ -4,7 +4,8 @@ foreach feature : ['alternatives', 'crashes', 'dependents', 'enumerators', 'expo
     'live_queries', 'moves', 'nested_types', 'numbers', 'paging', 'parameters', 'rules', 'sequences', 'tables']
   lifecycle_sources += files('features' / feature + '.cpp')
 endforeach
+lifecycle_sources += sqlite_dep.found() ? files('features/sql.cpp') : []
 lifecycle = executable('lifecycle', lifecycle_sources, objects: simulator, cpp_args: doctest_args,
-  override_options: small_units[lifecycle_sources.length()], dependencies: testing_dep, link_with: rows_lib,
+  override_options: small_units[lifecycle_sources.length()], dependencies: testing_dep, link_with: [rows_lib, sql_lib],
   include_directories: [include_directories('..'), lib_include])
 test('lifecycle', lifecycle, args: sanitized ? ['--seeds', '10'] : [], suite: 'sim', timeout: 300, priority: 1)

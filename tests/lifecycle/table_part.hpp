@@ -42,6 +42,8 @@ struct TableCode {
   std::function<void(WriteTxn&, Id, const Facts&)> put;
   std::function<bool(WriteTxn&, Id)> remove;
   std::function<std::optional<Facts>(const ReadTxn&, Id)> get;
+  /// Runs a SQL statement that has the columns of the table.
+  std::function<Result<Page>(const ReadTxn&, const std::string&)> select;
   std::vector<Order> orders;  ///< the first is that of the keys
 };
 

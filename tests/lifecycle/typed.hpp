@@ -8,6 +8,7 @@
 #include <type_traits>
 
 #include "flotilla/model.hpp"
+#include "flotilla/sql.hpp"
 #include "lifecycle/table_part.hpp"
 
 namespace flotilla::lifecycle {
@@ -87,6 +88,15 @@ Page page_of(Selection rows, const Question& question) {
   return page;
 }
 
+template <class Key, class Row>
+Result<Page> selected_page(const ReadTxn& txn, const std::string& statement) {
+  Page page;
+  const auto rows = sql::select<std::pair<Key, Row>>(txn, statement);
+  if (!rows) return fail(rows.error());
+  for (const auto& [key, row] : *rows) page.rows.emplace_back(id_of(key), facts_of(row));
+  return page;
+}
+
 /// An index that the program reads, and what it means.
 template <class Index>
 struct Ranked {
@@ -132,6 +142,7 @@ TableCode code_of(const char* name, const Parts&... parts) {
   const auto read = [table](const ReadTxn& txn, const Question& question) {
     return page_of(table(txn).all(), question);
   };
+  code.select = selected_page<Key, Row>;
   code.orders.push_back({.table = name, .read = read});
   [[maybe_unused]] const auto add_order = [&](const auto& part) {
     if constexpr (requires { part.rank; }) code.orders.push_back(order_of(table, part));

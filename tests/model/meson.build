@@ -8,6 +8,11 @@ foreach name, sources : model_tests
   test(name, executable('test_' + name, sources, dependencies: [flotilla_testing_dep, member_dep, test_dep, dependency('sqlite3')]),
     suite: 'unit', timeout: 120)
 endforeach
-test('model_calls', executable('test_model_calls', 'calls_test.cpp', 'queries_test.cpp', 'shared_runs_test.cpp', 'tokens_test.cpp',
-  dependencies: [servers_dep, test_dep]),
-  suite: ['unit', 'threads'], timeout: 120)
+sql_tests = files('../lib/sql/columns_test.cpp', '../lib/sql/differential_test.cpp', '../lib/sql/safety_test.cpp')
+model_calls = executable('test_model_calls', 'calls_test.cpp', 'queries_test.cpp', 'shared_runs_test.cpp', 'tokens_test.cpp',
+  sqlite_dep.found() ? sql_tests : [], dependencies: [servers_dep, test_dep, sqlite_dep])
+test('model_calls', model_calls, args: '-tce=sql: *', suite: ['unit', 'threads'], timeout: 120)
+if sqlite_dep.found()
+  test('sql', model_calls, args: '-tc=sql: *', suite: ['unit', 'threads'], timeout: 240)
+  test('sql_beside_sqlite', model_calls, args: '-tc=sql: memory*', env: {'USES_SQLITE_FIRST': '1'}, suite: 'unit', timeout: 120)
+endif

@@ -12,7 +12,7 @@ ports='debian12 debian13 newest libcxx aarch64 musl'
 # The main tests of the library, what depends on the C library or the processor, the program, and the servers.
 main_tests=(members kill client state shapes raft log content recovery api demo model base surroundings float_sums cli_usage http redis)
 conda_libraries=(meson ninja pkg-config cli11 cpp-expected doctest fmt libboost-headers lmdb msgpack-cxx nlohmann_json
-  openssl tomlplusplus xxhash)
+  libsqlite openssl tomlplusplus xxhash)
 
 die() {
   printf 'port: %s\n' "$*" >&2
@@ -103,7 +103,7 @@ install_packages() {
     aarch64)
       dpkg --add-architecture arm64
       quietly "installing the cross compiler" ./dev setup --only g++-aarch64-linux-gnu qemu-user \
-        {libfmt,liblmdb,liblua5.1-0,libssl,libtomlplusplus,libxxhash}-dev:arm64
+        {libfmt,liblmdb,liblua5.1-0,libsqlite3,libssl,libtomlplusplus,libxxhash}-dev:arm64
       ;;
     musl) quietly "building libraries for musl" tests/ports/musl.sh ;;
   esac
@@ -118,7 +118,7 @@ configure() {
 }
 
 # A release's compiler stays as it is, so there a warning can be an error.
-configure_debian() { CXX="ccache g++" configure "$1" -Dlua=enabled -Dwerror=true "${@:2}"; }
+configure_debian() { CXX="ccache g++" configure "$1" -Dlua=enabled -Dsqlite=enabled -Dwerror=true "${@:2}"; }
 
 register_qemu() {
   local elf='\x7fELF\x02\x01\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x02\x00\xb7\x00'
@@ -156,7 +156,7 @@ inside() {
       # Under emulation, an unoptimised library is too slow for the deadlines of its commands.
       configure_debian "$name" --cross-file tests/ports/aarch64.ini -Doptimization=g
       ;;
-    musl) configure "$name" -Dlua=enabled --cross-file tests/ports/musl.ini ;;
+    musl) configure "$name" -Dlua=enabled -Dsqlite=disabled --cross-file tests/ports/musl.ini ;;
     *) configure_debian "$name" ;;
   esac
   build_and_test

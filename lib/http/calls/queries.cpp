@@ -54,7 +54,9 @@ Reply unknown_query(const std::string& name) {
 
 Result<std::string> answer_as_json(const model::Function& function, const model::Answer<>& answer, bool is_readable) {
   const Result<std::string> result =
-      (is_readable ? model::result_as_readable_json : model::result_as_json)(function, answer.value);
+      function.name == detail::sql_query
+          ? sql_result_as_json(answer)
+          : (is_readable ? model::result_as_readable_json : model::result_as_json)(function, answer.value);
   if (!result) return fail(result.error());
   return fmt::format(R"({{"result":{},"index":{}}})", *result, answer.index.value);
 }
@@ -67,6 +69,10 @@ asio::awaitable<void> answer_query(Exchange& exchange) {
     co_return co_await exchange.send(std::move(reply));
   }
   Result<WantedQuery> wanted = wanted_query(exchange, *function);
+  co_await answer_wanted(exchange, wanted);
+}
+
+asio::awaitable<void> answer_wanted(Exchange& exchange, Result<WantedQuery>& wanted) {
   if (!wanted) co_return co_await exchange.send(wanted.error());
   if (exchange.target.flag("watch")) co_return co_await watch_query(exchange, *wanted);
 
@@ -75,10 +81,10 @@ asio::awaitable<void> answer_query(Exchange& exchange) {
   const Index index = answered->index;
   Result<std::string> text;
   if (answered->value.size() <= piece_bytes) {
-    text = answer_as_json(*function, *answered, wanted->is_readable);
+    text = answer_as_json(*wanted->function, *answered, wanted->is_readable);
   } else {
     asio::awaitable<Result<std::string>> converting =
-        large_answer_as_json(exchange.db, *function, std::move(*answered), wanted->is_readable);
+        large_answer_as_json(exchange.db, *wanted->function, std::move(*answered), wanted->is_readable);
     text = co_await std::move(converting);
   }
   if (!text) co_return co_await exchange.send(text.error());

@@ -1,4 +1,4 @@
-// What the two forms of /queries/NAME share.
+// What the forms of /queries/NAME and /sql share.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@
 namespace flotilla::http {
 
 struct WantedQuery {
-  const model::Function* function = nullptr;  ///< one of Exchange::queries
+  const model::Function* function = nullptr;  ///< outlives the answer
   std::vector<Bytes> args;
   model::QueryOptions options;
   bool is_readable = false;
@@ -19,6 +19,9 @@ struct WantedQuery {
 Result<std::string> answer_as_json(const model::Function& function, const model::Answer<>& answer,
                                    bool is_readable = false);
 
+Result<std::string> sql_result_as_json(const model::Answer<>& answer);
+
+asio::awaitable<void> answer_wanted(Exchange& exchange, Result<WantedQuery>& wanted);
 /// Sends each new result as an event, until the client goes.
 asio::awaitable<void> watch_query(Exchange& exchange, WantedQuery& wanted);
 

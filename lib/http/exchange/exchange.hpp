@@ -169,6 +169,7 @@ asio::awaitable<void> answer_change(Exchange& exchange);
 asio::awaitable<void> answer_batch(Exchange& exchange);
 asio::awaitable<void> answer_commands(Exchange& exchange);
 asio::awaitable<void> answer_query(Exchange& exchange);
+asio::awaitable<void> answer_sql(Exchange& exchange);
 asio::awaitable<void> answer_schema(Exchange& exchange);
 asio::awaitable<void> answer_consumers(Exchange& exchange);
 asio::awaitable<void> answer_members(Exchange& exchange);

@@ -22,6 +22,7 @@ class Rule {
   /// `action` completes the message of a refusal.
   static constexpr Rule administer(std::string_view action) { return {Kind::administer, action, false}; }
   static constexpr Rule monitor(std::string_view action) { return {Kind::monitor, action, false}; }
+  static constexpr Rule sql() { return {Kind::query, detail::sql_query, false}; }
   // These are about the name in the second part of the path.
   static constexpr Rule read() { return {Kind::read, {}, false}; }
   static constexpr Rule write() { return {Kind::write, {}, false}; }
@@ -94,6 +95,7 @@ constexpr std::array all_routes{
     Route("GET, HEAD", "/tables/{table?}/{key?}", Rule::read(), answer_rows),
     Route("PUT, DELETE", "/tables/{table?}/{key}", Rule::write(), answer_change),
     Route("GET, HEAD, POST", "/queries/{name}", Rule::query(), answer_query),
+    Route("POST", "/sql", Rule::sql(), answer_sql),
     Route("POST", "/commands/{name}", Rule::any_token(), answer_commands),
     Route("POST", "/batch", Rule::any_token(), answer_batch),
     Route("GET, HEAD", "/commands", Rule::any_token(), answer_commands),

@@ -27,6 +27,7 @@ Result<Offer> offer_in(const Exchange& exchange, const ReadTxn& txn) {
   offer->tables = std::move(*tables);
   offer->may_administer = exchange.caller.check(txn, {Kind::administer}).has_value();
   offer->may_monitor = exchange.caller.check(txn, {Kind::monitor}).has_value();
+  offer->may_run_sql = exchange.caller.check(txn, {Kind::query, detail::sql_query}).has_value();
   return offer;
 }
 

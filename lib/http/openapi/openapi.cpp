@@ -54,7 +54,8 @@ void leave_out_streams(Json& operation, std::string_view description) {
 void leave_out_refused(Json& parts, const Offer& offer) {
   for (auto part = parts.begin(); part != parts.end();) {
     const std::string right = part->is_object() ? part->value("x-right", "") : "";
-    const bool lacks = (right == "administer" && !offer.may_administer) || (right == "monitor" && !offer.may_monitor);
+    const bool lacks = (right == "administer" && !offer.may_administer) || (right == "monitor" && !offer.may_monitor) ||
+                       (right == "sql" && !offer.may_run_sql);
     part = lacks ? parts.erase(part) : std::next(part);
   }
 }

@@ -16,6 +16,7 @@ struct Offer {
   std::vector<model::RecordedTable> tables = {};
   bool may_administer = true;
   bool may_monitor = true;
+  bool may_run_sql = true;
 };
 
 /// Has commands without the parameter `typed`, as `all` describes them, and no tables.

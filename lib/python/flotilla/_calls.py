@@ -8,6 +8,7 @@ from . import _json
 from ._errors import Error
 from ._failover import Cluster, Timeout
 from ._http import Parameters, Request, header_value, path_of
+from ._sql import Rows, sql_request
 from ._streams import Answer, Change, Listing, LiveQuery, Source, Watch
 from ._tables import Row, Selection, Tables
 
@@ -46,6 +47,13 @@ class Calls:
         """
         parameters: Parameters = {**_reading(consistency), **self._style, "watch": ""}
         return LiveQuery(self.cluster, Request("POST", path_of("queries", name), parameters, _json.encode(args)))
+
+    async def sql(self, statement: str, *args: object, consistency: Consistency = "linearizable",
+                  timeout: Timeout | None = None) -> Rows:
+        """Runs a SELECT, and binds `args` to its question marks. Returns a list of tuples that also has `columns`."""
+        search = self.cluster.search(timeout)
+        request = sql_request(statement, args, _reading(consistency), search.left())
+        return Rows((await self.cluster.ask(request, search)).json()["result"])
 
     async def get(self, table: str, key: object, *, typed: bool | None = None,
                   consistency: Consistency = "linearizable", timeout: Timeout | None = None) -> Any:

@@ -17,10 +17,11 @@ from ._asyncio_network import AsyncioNetwork
 from ._calls import Calls
 from ._errors import Denied, Error, OutcomeUnknown, Unavailable
 from ._failover import Cluster, Timeout
+from ._sql import Rows
 from ._streams import Answer, Change, Source
 from ._tables import Row
 
-__all__ = ["Answer", "Change", "Client", "Denied", "Error", "OutcomeUnknown", "Row", "Stream", "Unavailable"]
+__all__ = ["Answer", "Change", "Client", "Denied", "Error", "OutcomeUnknown", "Row", "Rows", "Stream", "Unavailable"]
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -108,6 +109,7 @@ class Client:
 
     call = _awaiting(Calls.call)
     query = _awaiting(Calls.query)
+    sql = _awaiting(Calls.sql)
     live = _streaming(Calls.live)
     get = _awaiting(Calls.get)
     rows = _streaming(Calls.rows)

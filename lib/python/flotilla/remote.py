@@ -16,10 +16,11 @@ from ._blocking_network import BlockingNetwork, run
 from ._calls import Calls
 from ._errors import Denied, Error, OutcomeUnknown, Unavailable
 from ._failover import Cluster, Timeout
+from ._sql import Rows
 from ._streams import Answer, Change, Source
 from ._tables import Row
 
-__all__ = ["Answer", "Change", "Client", "Denied", "Error", "OutcomeUnknown", "Row", "Stream", "Unavailable"]
+__all__ = ["Answer", "Change", "Client", "Denied", "Error", "OutcomeUnknown", "Row", "Rows", "Stream", "Unavailable"]
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -97,6 +98,7 @@ class Client:
 
     call = _blocking(Calls.call)
     query = _blocking(Calls.query)
+    sql = _blocking(Calls.sql)
     live = _streaming(Calls.live)
     get = _blocking(Calls.get)
     rows = _streaming(Calls.rows)

@@ -69,6 +69,7 @@ void add_data(Program& program);
 void add_watch(Program& program);
 void add_consumers(Program& program);
 void add_query(Program& program);
+void add_sql(Program& program);
 void add_timers(Program& program);
 void add_token(Program& program);
 void add_import(Program& program);

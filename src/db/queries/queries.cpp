@@ -58,8 +58,10 @@ void Queries::submit(std::string_view name, Clock::time_point deadline, std::fun
   };
   constexpr std::string_view too_late =
       "the query did not begin in time, because others kept all Options::query_threads busy";
+  constexpr std::string_view sql_too_late =
+      "the statement did not begin in time. SQL gets at most half of Options::query_threads, and none was free";
   pool_.submit({.kind = name == sql_query ? Job::Kind::capped : Job::Kind::read,
-                .terms = {.deadline = deadline, .too_late = too_late},
+                .terms = {.deadline = deadline, .too_late = name == sql_query ? sql_too_late : too_late},
                 .run = [once](const JobTerms&, const Job::Room&) { once(nullptr); },
                 .fail = [once](const Error& why) { once(&why); }});
 }
@@ -116,6 +118,8 @@ Result<Queries::Answer> Queries::run_now(const Call& call) {
 Result<void> Queries::admit(const ReadTxn& txn, std::string_view name, const detail::Caller& caller) const {
   if (auto allowed = caller.check(txn, {model::Permission::Kind::query, name}); !allowed) return allowed;
   if (db_.declarations().queries.contains(name) || built_in_query(name) != nullptr || offered_->has(name)) return {};
+  if (name == sql_query)
+    return fail(Errc::unknown_command, "the program of this member offers no SQL. Pass model::sql to Commands::add()");
   return fail(Errc::unknown_command, fmt::format("the program of this member has no query {}", in_quotes(name)));
 }
 
@@ -124,8 +128,8 @@ Result<Queries::Answer> Queries::run_in(const ReadTxn& txn, const Call& call, st
     if (pool_.is_stopped()) return Error(Errc::shutting_down, "the database was closed");
     if (call.abandoned && call.abandoned()) return Error(Errc::closed, "the caller has gone");
     if (Clock::now() < call.deadline) return std::nullopt;
-    return Error(Errc::timeout, fmt::format("the query {} did not end in time. Read less at once, or raise the timeout",
-                                            printable(call.name)));
+    return Error(Errc::timeout, fmt::format("the {} did not end in time. Read less at once, or raise the timeout",
+                                            call.name == sql_query ? "statement" : "query " + printable(call.name)));
   };
   detail::QueryScope scope(txn, call.options.caller.name(), why_over, reads != nullptr);
   // Within the scope, so that a live query depends on its token.

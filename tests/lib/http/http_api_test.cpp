@@ -38,6 +38,7 @@ std::map<std::string, Example> examples(const std::string& own) {
       {"call_command", {"/commands/noop"}},
       {"call_query", {"/queries/none", "", 404}},
       {"get_query", {"/queries/none", "", 404}},
+      {"run_sql", {"/sql", R"({"sql":"SELECT 1"})", 501}},
       {"list_members", {"/members"}},
       {"add_member", {"/members", other, 204}},
       {"change_members", {"/members", "[" + own + "]", 204}},

@@ -24,9 +24,11 @@ const std::map<std::string, model::Rights> holders = {
     {"writer", {.write = {"t", "consumer:c"}}},
     {"monitor", {.monitor = true}},
     {"consumer", {.consume = {"*"}}},
+    {"analyst", {.sql = true}},
     {"admin", {.administer = true}},
 };
-const Names everybody = {"nobody", "stranger", "caller", "asker", "reader", "writer", "monitor", "consumer", "admin"};
+const Names everybody = {"nobody", "stranger", "caller",   "asker",   "reader",
+                         "writer", "monitor",  "consumer", "analyst", "admin"};
 const Names readers = {"reader", "writer"};
 
 struct Attempt {
@@ -57,6 +59,7 @@ std::map<std::string, std::vector<Attempt>> attempts() {
       {"POST /queries/{name}",
        {{"/queries/find", {"asker"}, 200, R"([["t","k"]])"},
         {"/queries/find?watch", {"asker"}, 200, R"([["t","k"]])"}}},
+      {"POST /sql", {{"/sql", {"analyst"}, 501, R"({"sql":"SELECT 1"})"}}},
       {"POST /commands/{name}",
        {{"/commands/whoami", {"caller"}}, {"/commands/put", {"writer"}, 200, R"(["t","k","new"])"}}},
       {"POST /batch",

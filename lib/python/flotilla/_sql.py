@@ -1,0 +1,37 @@
+"""The requests and the results of POST /sql."""
+import base64
+import decimal
+import math
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from . import _json
+from ._http import Parameters, Request
+
+
+class Rows(list[tuple[Any, ...]]):
+    """The rows of a statement as tuples, with the names of their `columns`."""
+
+    def __init__(self, result: Mapping[str, Any]) -> None:
+        super().__init__(tuple(map(_cell, row)) for row in result["rows"])
+        self.columns: list[str] = result["columns"]
+
+
+def sql_request(statement: str, args: Iterable[object], parameters: Parameters, seconds: float) -> Request:
+    if not isinstance(statement, str):
+        raise TypeError(f"a statement is a str, not {type(statement).__name__}")
+    body = _json.encode({"sql": statement, "args": [_parameter(value) for value in args]})
+    return Request("POST", "/sql", {**parameters, "timeout": f"{max(1, math.ceil(seconds * 1000))}ms"}, body)
+
+
+def _parameter(value: object) -> object:
+    if isinstance(value, (tuple, Mapping)):  # other drivers take all parameters in this way
+        raise TypeError("pass each parameter as an argument of its own. A list becomes JSON, for json_each(?)")
+    # SQLite converts a text to compare it with a column, but not with a sum.
+    if isinstance(value, decimal.Decimal) and decimal.Decimal(f"{float(value):.15g}") == value:
+        return float(value)
+    return value
+
+
+def _cell(value: Any) -> Any:
+    return base64.b64decode(value["base64"]) if isinstance(value, dict) else value

@@ -1,0 +1,121 @@
+// How one stored value appears in SQL.
+#pragma once
+
+#include <bit>
+#include <cmath>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "flotilla/model/type_tree.hpp"
+#include "flotilla/sql.hpp"
+
+namespace flotilla::sql {
+
+using detail::TypeTree;
+class Notation;
+
+/// A value of SQL that does not own its bytes.
+struct Datum {
+  enum class Type : std::uint8_t { null, integer, real, text, blob };
+
+  Type type = Type::null;
+  std::int64_t integer = 0;
+  double real = 0;
+  std::string_view bytes = {};
+
+  static Datum of_integer(std::int64_t number) { return {Type::integer, number}; }
+  static Datum of_real(double number) { return {Type::real, 0, number}; }
+  static Datum of_text(std::string_view text) { return {Type::text, 0, 0, text}; }
+
+  Value copy() const;
+  bool is_number() const { return type == Type::integer || type == Type::real; }
+  /// As an error shows it.
+  std::string quoted() const;
+};
+
+/// A decoded part of a key or a row.
+struct Cell {
+  bool is_null = true;
+  bool is_encoded = false;  ///< `bytes` have yet to become JSON
+  std::uint64_t rank = 0;   ///< the number that a key has for it, so ranks are sorted as the values are
+  std::string_view bytes;   ///< if it has no rank
+  std::string storage;      ///< of `bytes`, unless they are a part of the pair
+};
+
+/// Where a value lies among those that a column can have.
+struct Place {
+  std::uint64_t rank = 0;  ///< of a neighbor
+  int side = 0;            ///< -1, 0 or 1 if the value is below, at or above that
+};
+
+struct Column {
+  enum class Kind : std::uint8_t {
+    integer,
+    u64,
+    real,
+    decimal,
+    enumeration,
+    date,
+    time,
+    uuid,
+    folded,
+    blob,
+    text,
+    json
+  };
+
+  /// A type with fields becomes JSON, unless is_one_value().
+  Column(std::string its_name, const TypeTree& declared);
+  static bool is_one_value(const TypeTree& type);
+
+  bool is_number() const { return kind <= Kind::decimal; }
+  bool has_rank() const { return kind <= Kind::time; }
+  /// Returns the hidden column with the stored integer, if this one shows something else.
+  std::optional<Column> stored_number() const;
+  std::string_view affinity() const;
+  std::string type_name() const;
+  /// Completes "it takes ...".
+  std::string form() const;
+
+  std::int64_t integer_of(std::uint64_t rank) const { return static_cast<std::int64_t>(rank - zero); }
+  /// Whether the stored type has this integer.
+  bool holds(std::int64_t integer) const {
+    const std::uint64_t rank = static_cast<std::uint64_t>(integer) + zero;
+    return rank <= rank_max && (integer >= 0 || rank < zero);
+  }
+  std::uint64_t rank_of(double number) const;
+  double real_of(std::uint64_t rank) const;
+  /// Requires: it has no rank.
+  std::string_view bytes_of(Cell& of) const;
+  /// Throws if SQL has no exact value for the cell.
+  Datum show(Cell& of, std::string& storage) const;
+  /// These two return nothing or false if the value is not of form(). The first is for columns with a rank.
+  std::optional<Place> place_of(const Datum& value) const;
+  bool read_bytes(const Datum& value, std::string& bytes) const;
+
+  std::string name;
+  TypeTree type;  ///< without `optional`
+  Kind kind = Kind::json;
+  bool is_optional = false;
+  bool is_hidden = false;
+  std::size_t cell = 0;    ///< its position among the cells of a relation
+  std::size_t width = 0;   ///< its bytes in a key; 0 if they vary
+  std::uint64_t zero = 0;  ///< the rank of the integer 0
+  std::uint64_t rank_max = 0;
+  int scale = 0;                             ///< the digits of a decimal after its point
+  std::shared_ptr<const Notation> notation;  ///< set if it is shown as a text, but not compared as one
+};
+
+/// Returns the units of the decimal that differs from `number` only by errors of rounding, if it has at most 15 digits.
+std::optional<std::int64_t> units_near(double number, int scale);
+/// Returns nullopt if the decimal has more than 15 significant digits.
+std::optional<double> real_of_units(std::int64_t units, int scale);
+
+/// Throws detail::Rejected with invalid_argument.
+[[noreturn]] void refuse(const std::string& why);
+
+}  // namespace flotilla::sql

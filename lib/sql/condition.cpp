@@ -1,0 +1,85 @@
+#include "sql/condition.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <new>
+
+#include <fmt/format.h>
+#include <sqlite3.h>
+
+namespace flotilla::sql {
+namespace {
+
+[[noreturn]] void refuse_comparison(const Column& column, const Datum& value) {
+  const auto number = value.is_number() ? column.stored_number() : std::nullopt;
+  refuse(fmt::format("cannot compare {} with {}: it takes {}{}", column.name, value.quoted(), column.form(),
+                     number ? ". The stored number is in the column " + number->name : ""));
+}
+
+bool narrow_ranks(Condition::Sign sign, Place place, Wanted& wanted) {
+  if (sign != Condition::below && sign != Condition::through) {
+    const bool skips = place.side > 0 || (place.side == 0 && sign == Condition::above);
+    if (skips && place.rank == UINT64_MAX) return false;
+    wanted.least = std::max(wanted.least, place.rank + (skips ? 1 : 0));
+  }
+  if (sign != Condition::above && sign != Condition::from) {
+    const bool skips = place.side < 0 || (place.side == 0 && sign == Condition::below);
+    if (skips && place.rank == 0) return false;
+    wanted.most = std::min(wanted.most, place.rank - (skips ? 1 : 0));
+  }
+  return wanted.least <= wanted.most;
+}
+
+}  // namespace
+
+Datum datum_of(sqlite3_value* value) {
+  const int type = sqlite3_value_type(value);
+  if (type == SQLITE_INTEGER) return Datum::of_integer(sqlite3_value_int64(value));
+  if (type == SQLITE_FLOAT) return Datum::of_real(sqlite3_value_double(value));
+  if (type == SQLITE_NULL) return {};
+  // sqlite3_value_blob() would turn a text into a blob.
+  const void* const bytes = type == SQLITE_TEXT ? sqlite3_value_text(value) : sqlite3_value_blob(value);
+  const auto size = static_cast<std::size_t>(sqlite3_value_bytes(value));
+  if (bytes == nullptr && sqlite3_value_type(value) != SQLITE_BLOB) throw std::bad_alloc();
+  return {.type = type == SQLITE_TEXT ? Datum::Type::text : Datum::Type::blob,
+          .bytes = bytes == nullptr ? "" : std::string_view(static_cast<const char*>(bytes), size)};
+}
+
+Datum datum_for(const Column& column, sqlite3_value* value) {
+  const Datum given = datum_of(value);
+  if (given.type != Datum::Type::text || !column.is_number() || column.kind == Column::Kind::u64) return given;
+  if (column.place_of(given)) return given;  // a decimal with all its digits
+  const std::unique_ptr<sqlite3_value, void (*)(sqlite3_value*)> copy(sqlite3_value_dup(value), sqlite3_value_free);
+  if (!copy) throw std::bad_alloc();
+  return sqlite3_value_numeric_type(copy.get()) == SQLITE_TEXT ? given : datum_of(copy.get());
+}
+
+bool Condition::narrow(sqlite3_value* value, Wanted& wanted) const {
+  if (column->kind <= Column::Kind::u64 && sqlite3_value_type(value) == SQLITE_INTEGER) {
+    const std::int64_t number = sqlite3_value_int64(value);
+    if (column->holds(number)) return narrow_ranks(sign, {static_cast<std::uint64_t>(number) + column->zero}, wanted);
+  }
+  const Datum given = datum_for(*column, value);
+  if (given.type == Datum::Type::null) return false;
+  const auto misfit = [&] {
+    if (has_own_collation || given.type != Datum::Type::text) refuse_comparison(*column, given);
+    return false;
+  };
+  if (column->has_rank()) {
+    // SQLite would not convert the number of another column for the collation.
+    if (column->notation && given.is_number() && !is_literal && sqlite3_value_frombind(value) == 0) return misfit();
+    const auto place = column->place_of(given);
+    return place ? narrow_ranks(sign, *place, wanted) : misfit();
+  }
+  if (column->kind == Column::Kind::text && given.is_number()) {
+    if (sign == equal && given.type == Datum::Type::integer) wanted.number = given.integer;
+    return true;
+  }
+  Wanted::Bound& bound = sign == equal ? wanted.equal : sign == above || sign == from ? wanted.low : wanted.high;
+  if (!column->read_bytes(given, bound.bytes)) return misfit();
+  bound.is_strict = sign == above || sign == below;
+  bound.is_set = column->width == 0 || bound.bytes.size() == column->width;
+  return bound.is_set || sign != equal;
+}
+
+}  // namespace flotilla::sql

@@ -1,0 +1,62 @@
+// Turns comparisons with SQL values into ranges of stored values.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "sql/column.hpp"
+
+struct sqlite3_value;
+
+namespace flotilla::sql {
+
+Datum datum_of(sqlite3_value* value);
+/// Also converts a text as SQLite does when it compares that with the column.
+Datum datum_for(const Column& column, sqlite3_value* value);
+
+/// What the conditions of one scan leave of the values of a cell.
+struct Wanted {
+  struct Bound {
+    bool is_set = false;
+    bool is_strict = false;
+    std::string bytes;
+  };
+
+  void reset(const Column& column) {
+    least = 0;
+    most = column.rank_max;
+    equal.is_set = low.is_set = high.is_set = false;
+    number.reset();
+  }
+  bool admits(const Column& column, Cell& cell) const {
+    if (cell.is_null) return false;
+    return column.has_rank() ? cell.rank >= least && cell.rank <= most
+                             : !equal.is_set || column.bytes_of(cell) == equal.bytes;
+  }
+
+  // With a rank:
+  std::uint64_t least = 0;
+  std::uint64_t most = 0;
+  // Without:
+  Bound equal, low, high;
+  /// A text must equal this. SQLite does not tell whether it compares them as texts or as numbers, so '007' may equal 7.
+  std::optional<std::int64_t> number;
+};
+
+struct Condition {
+  enum Sign : std::uint8_t { equal, above, from, below, through };
+
+  /// Returns false if no value is left. Throws if the comparison can only be a mistake.
+  bool narrow(sqlite3_value* value, Wanted& wanted) const;
+  /// Whether Wanted admits only the values that meet it.
+  bool is_exact() const { return column->has_rank() && has_own_collation; }
+  bool operator==(const Condition&) const = default;
+
+  const Column* column = nullptr;
+  Sign sign = equal;
+  bool has_own_collation = true;  ///< otherwise, it is an `=` on the bytes of the shown text
+  bool is_literal = false;
+};
+
+}  // namespace flotilla::sql

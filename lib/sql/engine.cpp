@@ -1,0 +1,244 @@
+#include "sql/engine.hpp"
+
+#include <algorithm>
+#include <mutex>
+#include <stdexcept>
+
+#include <fmt/format.h>
+#include <sqlite3.h>
+
+#include "flotilla/model/reading.hpp"
+
+namespace flotilla::sql {
+namespace {
+
+using detail::Reading;
+
+constexpr std::size_t idle_engines_max = 16;
+constexpr std::size_t kept_statements_max = 64;
+/// A larger statement is prepared for each run.
+constexpr std::size_t kept_statement_bytes_max = 128 << 10;
+
+/// What decides the tables that a connection has.
+struct Outlook {
+  Reading::Version version;
+  Bytes rights;
+
+  bool operator==(const Outlook&) const = default;
+};
+
+bool declares_decimals(const ReadTxn& txn) {
+  const auto has_one = [](const std::string& meaning) { return meaning.find("{scale=") != std::string::npos; };
+  const auto is_in_rule = [&](const detail::RuleDeclaration& rule) {
+    return std::ranges::any_of(rule.sum_meanings, has_one);
+  };
+  return std::ranges::any_of(Reading::declared(txn), [&](const auto& named) {
+    const detail::TableDeclaration& table = *named.second;
+    return has_one(table.key_meaning) ||
+           std::ranges::any_of(table.formats, has_one, &detail::FormatDeclaration::row_meaning) ||
+           std::ranges::any_of(table.indexes, has_one, &detail::IndexDeclaration::key_meaning) ||
+           std::ranges::any_of(table.rules, is_in_rule);
+  });
+}
+
+void give_caller(sqlite3_context* to, int, sqlite3_value**) {
+  const std::string_view name = static_cast<Session*>(sqlite3_user_data(to))->run->txn.caller();
+  sqlite3_result_text(to, name.empty() ? "" : name.data(), static_cast<int>(name.size()), SQLITE_STATIC);
+}
+
+int bind_value(sqlite3_stmt* to, int at, const Value& value) {
+  if (const auto* const number = std::get_if<std::int64_t>(&value)) return sqlite3_bind_int64(to, at, *number);
+  if (const auto* const number = std::get_if<double>(&value)) return sqlite3_bind_double(to, at, *number);
+  if (const auto* const text = std::get_if<std::string>(&value))
+    return sqlite3_bind_text64(to, at, text->data(), text->size(), SQLITE_STATIC, SQLITE_UTF8);
+  const auto* const blob = std::get_if<Blob>(&value);
+  return blob == nullptr ? sqlite3_bind_null(to, at)
+                         : sqlite3_bind_blob64(to, at, blob->bytes.data(), blob->bytes.size(), SQLITE_STATIC);
+}
+
+std::string position_text(std::string_view before) {
+  const std::string_view line = before.substr(before.rfind('\n') + 1);
+  return fmt::format("line {}, column {}: ", std::ranges::count(before, '\n') + 1,
+                     std::ranges::count_if(line, [](char byte) { return (byte & 0xc0) != 0x80; }) + 1);
+}
+
+/// The order of a join depends on the sizes of its tables.
+bool is_outgrown(const ReadTxn& txn, const Prepared& prepared) {
+  return prepared.sizes.size() > 1 && std::ranges::any_of(prepared.sizes, [&](const auto& planned) {
+           return differs_much(planned.first->size(txn), planned.second);
+         });
+}
+
+/// A connection with its prepared statements. Thread: one at a time.
+class Engine {
+ public:
+  Engine(const ReadTxn& txn, Outlook its_outlook) : outlook(std::move(its_outlook)) {
+    Budget::install();
+    if (sqlite3_threadsafe() == 0) refuse("SQL needs a build of SQLite that is safe for threads");
+    sqlite3* own = nullptr;
+    const int code = sqlite3_open_v2(":memory:", &own,
+                                     SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_PRIVATECACHE, nullptr);
+    connection_.reset(own);
+    require_ok(code);
+    confine(own, session_);
+    require_ok(sqlite3_db_config(own, SQLITE_DBCONFIG_DQS_DML, 0, nullptr));      // or a misspelled "column" is a text
+    require_ok(sqlite3_db_config(own, SQLITE_DBCONFIG_ENABLE_QPSG, 1, nullptr));  // or parameters cause new plans
+    // The Bloom filters of these versions take texts of different lengths for different, whatever their collation says.
+    constexpr unsigned bloom_filters = 0x80000;
+    if (sqlite3_libversion_number() < 3'042'000)
+      sqlite3_test_control(SQLITE_TESTCTRL_OPTIMIZATIONS, own, bloom_filters);
+    require_ok(sqlite3_create_function(own, "caller", 0, SQLITE_UTF8 | SQLITE_DETERMINISTIC, &session_, give_caller,
+                                       nullptr, nullptr));
+    if (declares_decimals(txn)) add_decimal_sum(own, session_);
+    for (Entry& entry : catalogue_of(txn, !outlook.rights.empty())) add_virtual_table(own, session_, std::move(entry));
+  }
+
+  void run(Run& run, const Request& request, Receiver& receiver) {
+    session_.run = &run;
+    Prepared& prepared = find(request.text);
+    session_.prepared = &prepared;
+    // This closes the cursors before their transaction ends.
+    const std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)> running(prepared.statement.get(), sqlite3_reset);
+    const int count = sqlite3_bind_parameter_count(running.get());
+    if (count != std::ssize(request.parameters))
+      refuse(fmt::format("the statement has {} parameters, but the call gives {}", count, request.parameters.size()));
+    for (int at = 0; at < count; ++at) require_ok(bind_value(running.get(), at + 1, request.parameters[at]));
+    receiver.begin(prepared);
+    for (int code = 0; (code = sqlite3_step(running.get())) != SQLITE_DONE && !run.budget.has_failed();) {
+      if (code == SQLITE_ERROR || code == SQLITE_MISMATCH) refuse(sqlite3_errmsg(connection_.get()));
+      if (code != SQLITE_ROW) require_ok(code);
+      receiver.add(running.get(), run.budget);
+    }
+  }
+  void end_run() { unkept_.reset(); }
+
+  const Outlook outlook;
+
+ private:
+  Prepared& find(std::string_view text) {
+    if (const auto known = kept_.find(text); known != kept_.end()) {
+      if (!is_outgrown(session_.run->txn, *known->second)) return *known->second;
+      kept_.erase(known);
+    }
+    unkept_ = std::make_unique<Prepared>();
+    prepare(text, *unkept_);
+    const std::size_t bytes = sqlite3_stmt_status(unkept_->statement.get(), SQLITE_STMTSTATUS_MEMUSED, 0) +
+                              unkept_->plans.size() * sizeof(Plan);
+    if (bytes > kept_statement_bytes_max) return *unkept_;
+    if (kept_.size() == kept_statements_max) kept_.clear();
+    return *kept_.emplace(text, std::move(unkept_)).first->second;
+  }
+
+  void prepare(std::string_view given, Prepared& prepared) {
+    if (given.size() > statement_bytes_max) refuse("a statement has at most 64 KiB. Pass long values as parameters");
+    if (given.find('\0') != std::string_view::npos)
+      refuse("a statement has no zero byte. Pass such values as parameters");
+    session_.prepared = &prepared;
+    const std::string text(given);
+    const char* rest = text.c_str();
+    const auto take = [&] {
+      const std::size_t begin = rest - text.data();
+      sqlite3_stmt* made = nullptr;
+      const int code = sqlite3_prepare_v2(connection_.get(), rest, -1, &made, &rest);
+      std::shared_ptr<sqlite3_stmt> owned(made, sqlite3_finalize);
+      if (code != SQLITE_OK || session_.run->budget.has_failed()) refuse_statement(text, begin);
+      return owned;
+    };
+    prepared.statement = take();
+    sqlite3_stmt* const made = prepared.statement.get();
+    if (made == nullptr || take()) refuse("give exactly one statement");
+    if (sqlite3_stmt_readonly(made) == 0 || sqlite3_column_count(made) == 0) refuse(std::string(only_reads));
+    // Its instructions show addresses.
+    if (sqlite3_stmt_isexplain(made) == 1) refuse("EXPLAIN is not allowed, but EXPLAIN QUERY PLAN is");
+    for (int at = 0; at < sqlite3_column_count(made); ++at) {
+      const char* const name = sqlite3_column_name(made, at);
+      prepared.columns.emplace_back(name != nullptr ? name : throw std::bad_alloc());
+    }
+  }
+
+  /// SQLite tells its reasons apart only in words. Without these, an error merely lacks its advice.
+  [[noreturn]] void refuse_statement(std::string_view text, std::size_t begin) const {
+    constexpr std::string_view no_table = "no such table: ";
+    std::string words = sqlite3_errmsg(connection_.get());
+    const ReadTxn& txn = session_.run->txn;
+    txn.tables();  // makes a live query notice new ones
+    if (words.starts_with(no_table)) {
+      const auto allowed =
+          outlook.rights.empty() ? Result<void>() : Reading::may_read(txn, words.substr(no_table.size()));
+      if (!allowed) session_.run->budget.fail_with(allowed.error());
+      words += R"(. SELECT * FROM flotilla_tables lists them. A name with a dot or a colon needs "double quotes")";
+    } else if (words.starts_with("no such column: ")) {
+      words += ". The table flotilla_columns lists them. A text needs 'single quotes'";
+    } else if (words.ends_with("may not be modified") || words.ends_with("may not be altered")) {
+      words = only_reads;
+    }
+    const int offset =
+        words == "incomplete input" ? static_cast<int>(text.size()) : sqlite3_error_offset(connection_.get());
+    refuse(offset < 0 ? words : position_text(text.substr(0, begin + offset)) + words);
+  }
+
+  Session session_;
+  std::unique_ptr<sqlite3, int (*)(sqlite3*)> connection_{nullptr, sqlite3_close};
+  std::map<std::string, std::unique_ptr<Prepared>, std::less<>> kept_;
+  std::unique_ptr<Prepared> unkept_;
+};
+
+/// Callers with different rights never share an engine, so none can learn anything from the tables or statements of another.
+/// Thread: any.
+class IdleEngines {
+ public:
+  IdleEngines() { all_.reserve(idle_engines_max); }
+
+  std::unique_ptr<Engine> take(const Outlook& outlook) {
+    const std::lock_guard lock(mutex_);
+    const auto found =
+        std::find_if(all_.rbegin(), all_.rend(), [&](const auto& one) { return one->outlook == outlook; });
+    return found == all_.rend() ? nullptr : remove(std::prev(found.base()));
+  }
+  void put(std::unique_ptr<Engine> engine) {
+    std::unique_ptr<Engine> oldest;  // is closed without the lock
+    const std::lock_guard lock(mutex_);
+    if (all_.size() == idle_engines_max) oldest = remove(all_.begin());
+    all_.push_back(std::move(engine));
+  }
+
+ private:
+  using All = std::vector<std::unique_ptr<Engine>>;
+  std::unique_ptr<Engine> remove(All::iterator at) {
+    std::unique_ptr<Engine> engine = std::move(*at);
+    all_.erase(at);
+    return engine;
+  }
+
+  std::mutex mutex_;
+  All all_;
+};
+
+}  // namespace
+
+void require_ok(int code) {
+  if (code == SQLITE_OK) return;
+  if (code == SQLITE_NOMEM) throw std::bad_alloc();
+  throw std::runtime_error(code == SQLITE_TOOBIG ? "a value in SQL has at most 4 MiB" : sqlite3_errstr(code));
+}
+
+Result<void> execute(const ReadTxn& txn, const Request& request, Receiver& receiver) {
+  const auto make = []() -> std::shared_ptr<void> { return std::make_shared<IdleEngines>(); };
+  IdleEngines& idle = *static_cast<IdleEngines*>(Reading::cache(txn, make));
+  Run run{txn, {txn, request.limits}};
+  std::unique_ptr<Engine> engine;
+  run.budget.guard([&] {
+    Outlook outlook{Reading::version(txn), request.checks_rights ? Reading::rights(txn) : Bytes()};
+    engine = idle.take(outlook);
+    if (!engine) engine = std::make_unique<Engine>(txn, std::move(outlook));
+    engine->run(run, request, receiver);
+  });
+  if (txn.error()) return fail(*txn.error());  // a damaged table reads as empty
+  // The engine ends with a failure, which may have left a table half described.
+  if (run.budget.has_failed()) return fail(run.budget.failure());
+  engine->end_run();
+  idle.put(std::move(engine));
+  return {};
+}
+
+}  // namespace flotilla::sql

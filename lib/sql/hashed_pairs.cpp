@@ -1,0 +1,63 @@
+#include "sql/hashed_pairs.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <charconv>
+#include <functional>
+#include <new>
+
+namespace flotilla::sql {
+namespace {
+
+/// Below this, no parser rounds a text to another integer.
+constexpr std::int64_t hashed_integer_max = std::int64_t{1} << 48;
+
+std::uint64_t mixed(std::uint64_t hash, std::uint64_t more) {
+  hash = (hash ^ more) * 0x9e3779b97f4a7c15;
+  return (hash ^ hash >> 32) * 0x9e3779b97f4a7c15;
+}
+
+/// A text that SQLite may take for an integer has that as its hash.
+std::uint64_t hash_of_bytes(const Column& column, std::string_view bytes) {
+  if (column.kind == Column::Kind::text) {
+    const char* const end = bytes.data() + bytes.size();
+    const char* const begin =
+        std::find_if(bytes.data(), end, [](unsigned char byte) { return byte > ' ' && byte != '+'; });
+    double number = 0;  // stays if it is too small
+    const char* const rest = begin == end || *begin > '9' ? begin : std::from_chars(begin, end, number).ptr;
+    const bool is_whole =
+        rest != begin && std::all_of(rest, std::find(rest, end, '\0'), [](unsigned char byte) { return byte <= ' '; });
+    if (is_whole && std::abs(number) <= 2.0 * hashed_integer_max &&
+        std::abs(number - std::round(number)) <= 1e-14 * (1 + std::abs(number)))
+      return static_cast<std::uint64_t>(std::llround(number));
+  }
+  return std::hash<std::string_view>()(bytes);
+}
+
+}  // namespace
+
+std::uint64_t hash_with(std::uint64_t hash, const Column& column, Cell& cell) {
+  return mixed(hash, column.has_rank() ? cell.rank : hash_of_bytes(column, column.bytes_of(cell)));
+}
+
+std::optional<std::uint64_t> hash_with(std::uint64_t hash, const Column& column, const Wanted& wanted) {
+  if (column.has_rank()) return mixed(hash, wanted.least);
+  if (wanted.equal.is_set) return mixed(hash, hash_of_bytes(column, wanted.equal.bytes));
+  if (!wanted.number || *wanted.number > hashed_integer_max || *wanted.number < -hashed_integer_max)
+    return std::nullopt;
+  return mixed(hash, static_cast<std::uint64_t>(*wanted.number));
+}
+
+HashedPairs::HashedPairs(std::uint64_t count, Budget& budget) {
+  if (count >= end) throw std::bad_alloc();
+  budget.charge(count * sizeof(Item) + std::bit_ceil(count) * sizeof(Position));
+  items_.reserve(count);
+  heads_.assign(std::bit_ceil(count), end);
+}
+
+void HashedPairs::link() {
+  for (auto at = static_cast<Position>(items_.size()); at-- > 0;)
+    items_[at].next = std::exchange(heads_[items_[at].hash & (heads_.size() - 1)], at);
+}
+
+}  // namespace flotilla::sql

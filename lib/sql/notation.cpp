@@ -1,0 +1,83 @@
+#include "sql/notation.hpp"
+
+#include <fmt/format.h>
+
+#include "flotilla/model/declaration.hpp"
+#include "flotilla/model/folded.hpp"
+#include "flotilla/model/uuid.hpp"
+
+namespace flotilla::sql {
+namespace {
+
+int order_of(const auto& left, const auto& right) {
+  return left < right ? -1 : right < left ? 1 : 0;
+}
+
+}  // namespace
+
+Notation::Notation(Column::Kind kind, TypeTree type) : kind_(kind), type_(std::move(type)), scalar_(type_) {
+  std::uint64_t hash = detail::hash_of_name(type_.kind + type_.number);
+  for (const auto& [number, name] : type_.names) hash = detail::hash_of_name(name, hash + number);
+  name_ = fmt::format("type_{:x}", hash);
+}
+
+std::string Notation::form() const {
+  if (kind_ == Column::Kind::date) return "a date in quotes, such as '2026-12-18'";
+  if (kind_ == Column::Kind::time) return "a date or a time in quotes, such as '2026-12-18 09:30:00' in UTC";
+  if (kind_ == Column::Kind::uuid) return "a UUID in quotes, such as '123e4567-e89b-12d3-a456-426614174000'";
+  if (kind_ == Column::Kind::folded) return "a text";
+  std::string names;
+  for (const auto& [number, name] : type_.names) {
+    if (names.size() > 400) return names + ", ...";
+    names += fmt::format("{}'{}'", names.empty() ? "one of " : ", ", name);
+  }
+  return names;
+}
+
+std::optional<Notation::Position> Notation::position_of(std::string_view text) const {
+  const bool is_stored = text.starts_with(encoding::stored_mark);
+  if (is_stored || kind_ == Column::Kind::enumeration) {
+    for (const auto& [number, name] : type_.names) {
+      if (name == text) return Position{number};
+    }
+    const auto number = encoding::integer_of_text(text.substr(is_stored ? encoding::stored_mark.size() : 0));
+    return number ? std::optional(Position{*number}) : std::nullopt;
+  }
+  // A mere number may be in any unit, or a date whose quotes were forgotten.
+  if (text.find('-', 1) == std::string_view::npos) return std::nullopt;
+  const auto time = encoding::time_of_text(text);
+  if (!time) return std::nullopt;
+  const encoding::Int128 ticks = (*time < 0 ? *time - (scalar_.tick() - 1) : *time) / scalar_.tick();
+  const auto rest = static_cast<std::int64_t>(*time - ticks * scalar_.tick());
+  if (kind_ == Column::Kind::time) return Position{ticks, rest};
+  const auto date = encoding::date_of_time(*time);
+  return date ? std::optional(Position{detail::Conversion<std::chrono::year_month_day>::to(*date), rest})
+              : std::nullopt;
+}
+
+bool Notation::read_bytes(std::string_view text, std::string& bytes) const {
+  if (kind_ == Column::Kind::folded) return bytes = detail::fold_case(text), true;
+  const Result<model::Uuid> id = model::Uuid::parse(text);
+  if (id) bytes.assign(id->bytes().begin(), id->bytes().end());
+  return id.has_value();
+}
+
+int Notation::compare(std::string_view left, std::string_view right) const {
+  if (left == right) return 0;
+  if (kind_ == Column::Kind::folded) return detail::fold_case(left).compare(detail::fold_case(right));
+  const auto both = [&](const auto& read) {
+    const auto first = read(left);
+    const auto second = read(right);
+    if (first && second) return std::pair(*first, *second);
+    refuse(fmt::format("cannot compare {} with a column that takes {}. To compare mere texts, add COLLATE BINARY",
+                       Datum::of_text(first ? right : left).quoted(), form()));
+  };
+  if (kind_ == Column::Kind::uuid) {
+    const auto [first, second] = both(model::Uuid::parse);
+    return order_of(first, second);
+  }
+  const auto [first, second] = both([this](std::string_view text) { return position_of(text); });
+  return first.number == second.number ? order_of(first.rest, second.rest) : order_of(first.number, second.number);
+}
+
+}  // namespace flotilla::sql

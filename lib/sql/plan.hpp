@@ -1,0 +1,48 @@
+// Chooses a path for the conditions and the order that SQLite offers.
+//
+// A scan decides the conditions on columns with a rank alone. SQLite checks all others again, so for those a plan may yield
+// too many rows, but never too few.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "sql/condition.hpp"
+#include "sql/statistics.hpp"
+
+struct sqlite3_index_info;
+
+namespace flotilla::sql {
+
+struct Plan {
+  /// The part of a pair from which a cell is decoded. Each is one bit.
+  enum Source : std::uint8_t { from_key = 1, from_row = 2, from_entry = 4 };
+
+  /// For EXPLAIN QUERY PLAN.
+  std::string text() const;
+  bool operator==(const Plan&) const = default;
+
+  const Relation* relation = nullptr;
+  const Path* path = nullptr;
+  std::vector<Condition> conditions = {};  ///< one for each argument
+  // These are lists of cells.
+  std::vector<std::size_t> tested = {};    ///< all that have a condition
+  std::vector<std::size_t> equal = {};     ///< all that have an `=`
+  std::vector<std::size_t> filtered = {};  ///< those of `tested` that the path does not serve
+
+  std::size_t fixed = 0;    ///< so many first parts of the path have an `=`
+  bool is_bounded = false;  ///< the next part has a condition
+  bool is_ordered = false;
+  bool is_backward = false;
+  bool moves_nan = false;  ///< the order is by the next part, whose NaN is the last key, but the first value
+
+  std::vector<Source> sources = {};          ///< for each cell
+  std::size_t key_parts = 0;                 ///< the statement reads only so many
+  std::vector<std::uint8_t> row_cells = {};  ///< see Record::read()
+  int scale = -1;                            ///< the largest of the decimals that it reads, if any
+};
+
+/// Also fills in the answers for SQLite. Throws if a literal can only be a mistake.
+Plan choose_plan(const ReadTxn& txn, const Relation& relation, Statistics& statistics, sqlite3_index_info& info);
+
+}  // namespace flotilla::sql

@@ -1,0 +1,66 @@
+// A table, an index or a total as SQL sees it: its columns, and the orders in which its rows can be found.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "flotilla/model/open_table.hpp"
+#include "sql/key_part.hpp"
+
+namespace flotilla::sql {
+
+/// The pairs of the table itself, or of one of its indexes.
+struct Path {
+  const detail::IndexDeclaration* index = nullptr;
+  std::vector<KeyPart> parts = {};         ///< the first parts of their keys, as far as they can be sought
+  bool is_complete = true;                 ///< `parts` select at most one pair
+  std::vector<KeyPart> entry = {};         ///< the columns that an index gives without the row
+  std::vector<std::size_t> required = {};  ///< it lacks the rows in which one of these cells is NULL
+};
+
+/// Is valid for one detail::Reading::version(). Its cells are those of the key, of the row, and then of an index.
+struct Relation {
+  enum class Kind : std::uint8_t { table, index, total, plain, listing };
+  using Lister = std::function<std::vector<Bytes>(const ReadTxn&)>;
+
+  // These throw model::NotReady if the stored schema does not offer it now.
+  static Relation of_table(const ReadTxn& txn, const detail::TableDeclaration& table);
+  static Relation of_index(const ReadTxn& txn, const detail::TableDeclaration& table,
+                           const detail::IndexDeclaration& index);
+  static Relation of_total(const ReadTxn& txn, const detail::TableDeclaration& table,
+                           const detail::RuleDeclaration& total);
+  static Relation of_plain(const ReadTxn& txn, const std::string& table);
+  /// `list` returns the encoded rows.
+  static Relation of_listing(std::string_view row_type, Lister list);
+
+  /// No live query depends on it.
+  std::uint64_t size(const ReadTxn& txn) const;
+  /// Requires: `declared` is set.
+  detail::OpenTable open(const ReadTxn& txn) const;
+  /// Returns a stored row in the newest layout, without its tag.
+  std::string_view newest(std::string_view stored, Bytes& storage) const;
+
+  Kind kind = Kind::plain;
+  std::string table = {};  ///< has the rows; during a move, the old one
+  std::string pairs = {};  ///< has one pair for each row of this relation
+  const detail::TableDeclaration* declared = nullptr;
+  std::string total = {};
+  Lister list = {};
+  bool has_old_keys = false;  ///< model::was() must convert them
+  bool has_duplicates = false;
+  bool may_be_dropped = false;  ///< it exists only if it has rows
+
+  std::vector<KeyPart> key = {};
+  std::optional<Record> row = {};
+  std::vector<std::uint32_t> tags = {};  ///< of the declared layouts; empty if the rows are mere bytes
+  std::size_t cells = 0;
+  std::vector<Column> columns = {};  ///< one for each cell, and then the hidden ones
+  std::vector<Path> paths = {};
+};
+
+/// SQLite ignores the case of ASCII letters in names.
+std::string folded_name(std::string name);
+
+}  // namespace flotilla::sql

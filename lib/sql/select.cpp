@@ -1,0 +1,156 @@
+// The parameters and the rows of sql::select().
+#include <algorithm>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <sqlite3.h>
+
+#include "encoding/typed_value.hpp"
+#include "flotilla/model/decimal.hpp"
+#include "sql/engine.hpp"
+
+namespace flotilla::sql {
+namespace {
+
+std::vector<int> positions_of(const Record& type, const std::vector<std::string>& columns) {
+  if (!type.has_names() && type.columns().size() != columns.size())
+    refuse(fmt::format("the statement has {} columns, but its type of row takes {}", columns.size(),
+                       type.columns().size()));
+  std::vector<int> positions;
+  for (const Column& field : type.columns()) {
+    const auto is_it = [&](const std::string& name) { return folded_name(name) == folded_name(field.name); };
+    if (type.has_names() && std::ranges::count_if(columns, is_it) != 1) {
+      refuse(fmt::format(
+          "the field {0} needs exactly one column of its name, but the statement has: {1}. Name one with AS {0}",
+          field.name, fmt::join(columns, ", ")));
+    }
+    positions.push_back(static_cast<int>(type.has_names() ? std::ranges::find_if(columns, is_it) - columns.begin()
+                                                          : std::ssize(positions)));
+  }
+  return positions;
+}
+
+bool write_ranked(const Column& field, const Datum& value, ValueWriter& out) {
+  const auto place = field.place_of(value);
+  if (!place) return false;
+  if (field.kind == Column::Kind::real) {
+    const double number = field.real_of(place->rank);
+    return out.number(number), std::isfinite(number) || place->side == 0;
+  }
+  if (field.rank_max == 1) {
+    out.boolean(place->rank != 0);
+  } else {
+    field.zero == 0 ? out.natural(place->rank) : out.integer(field.integer_of(place->rank));
+  }
+  return place->side == 0;
+}
+
+bool write_field(const Column& field, const Datum& value, ValueWriter& out) {
+  if (value.type == Datum::Type::null) return out.nothing(), field.is_optional;
+  if (field.has_rank()) return write_ranked(field, value, out);
+  if (field.kind == Column::Kind::text) return out.text(value.bytes), !value.is_number();
+  std::string bytes;
+  if (!field.read_bytes(value, bytes)) return false;
+  if (field.kind == Column::Kind::json) {
+    const Result<Bytes> encoded = encoding::encode_word(field.type, bytes, {.subject = field.name});
+    if (!encoded) refuse(encoded.error().message());
+    return out.encoded(*encoded), true;
+  }
+  out.list(bytes.size());
+  for (const char byte : bytes) out.natural(static_cast<unsigned char>(byte));
+  return bytes.size() == field.width;
+}
+
+[[noreturn]] void refuse_field(const Column& field, const Datum& value) {
+  const std::string advice = value.type == Datum::Type::null          ? "Make it a std::optional, or use coalesce()"
+                             : field.is_number() && value.is_number() ? "Give it a wider type, or use round()"
+                                                                      : "It takes " + field.form();
+  refuse(fmt::format("the field {} cannot hold {}. {}", field.name, value.quoted(), advice));
+}
+
+class TypedRows final : public Receiver, public detail::SqlFields {
+ public:
+  TypedRows(const Record& type, std::size_t row_bytes, const std::function<bool(detail::SqlFields&)>& add)
+      : type_(type), row_bytes_(row_bytes), add_(add) {}
+
+  void begin(Prepared& prepared) override {
+    if (prepared.matched != &type_) prepared.positions = positions_of(type_, prepared.columns);
+    prepared.matched = &type_;
+    positions_ = prepared.positions;
+  }
+  void add(sqlite3_stmt* row, Budget& budget) override {
+    row_ = row;
+    next_ = 0;
+    bytes_ = 2 * row_bytes_;
+    if (!add_(*this)) refuse("a row of the statement does not fit its type");
+    budget.charge(bytes_);
+  }
+
+  std::int64_t integer() override {
+    const auto [field, given] = next();
+    if (field.kind <= Column::Kind::u64 && sqlite3_value_type(given) == SQLITE_INTEGER) {
+      if (const std::int64_t number = sqlite3_value_int64(given); field.holds(number)) return number;
+    }
+    const Datum value = datum_for(field, given);
+    const auto place = field.place_of(value);
+    if (!place || place->side != 0) refuse_field(field, value);
+    return field.integer_of(place->rank);
+  }
+  std::string_view text() override {
+    const auto [field, given] = next();
+    const Datum value = datum_of(given);
+    if (value.type < Datum::Type::text) refuse_field(field, value);
+    bytes_ += value.bytes.size();
+    return value.bytes;
+  }
+  Bytes encoded() override {
+    const auto [field, given] = next();
+    const Datum value = datum_for(field, given);
+    ValueWriter out;
+    if (!write_field(field, value, out)) refuse_field(field, value);
+    bytes_ += value.bytes.size();
+    return out.take();
+  }
+
+ private:
+  std::pair<const Column&, sqlite3_value*> next() {
+    const std::size_t at = next_++;
+    return {type_.columns()[at], sqlite3_column_value(row_, positions_[at])};
+  }
+
+  const Record& type_;
+  std::size_t row_bytes_;
+  const std::function<bool(detail::SqlFields&)>& add_;
+  std::span<const int> positions_;
+  sqlite3_stmt* row_ = nullptr;
+  std::size_t next_ = 0;
+  std::size_t bytes_ = 0;  ///< of this row
+};
+
+}  // namespace
+}  // namespace flotilla::sql
+
+namespace flotilla::detail {
+
+SqlType::SqlType(std::string_view meaning)
+    : fields_(std::make_shared<const sql::Record>(TypeTree::parse(meaning).value(), "value")),
+      whole_(std::make_shared<const sql::Record>(TypeTree::parse(meaning).value(), "a parameter", false)) {}
+
+sql::Value SqlType::parameter(std::string_view encoded) const {
+  const sql::Column& column = whole_->columns()[0];
+  sql::Cell cell;
+  whole_->read(encoded, std::array<std::uint8_t, 1>{1}, &cell);
+  const std::int64_t units = column.integer_of(cell.rank);
+  if (column.kind == sql::Column::Kind::decimal && !cell.is_null && !sql::real_of_units(units, column.scale))
+    return decimal_text(units, column.scale);
+  std::string storage;
+  return column.show(cell, storage).copy();
+}
+
+Result<void> SqlType::select(const ReadTxn& txn, std::string_view text, std::span<const sql::Value> parameters,
+                             std::size_t row_bytes, const std::function<bool(detail::SqlFields&)>& add) const {
+  sql::TypedRows rows(*fields_, row_bytes, add);
+  return sql::execute(txn, {text, parameters}, rows);
+}
+
+}  // namespace flotilla::detail

@@ -1,0 +1,52 @@
+// What an engine shares with the functions that SQLite calls.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "sql/catalogue.hpp"
+#include "sql/scan.hpp"
+
+struct sqlite3;
+struct sqlite3_stmt;
+
+namespace flotilla::sql {
+
+struct Prepared {
+  std::deque<Plan> plans;                          ///< all that SQLite has asked for
+  std::map<const Relation*, std::uint64_t> sizes;  ///< for which they were made
+  int scale = -1;                                  ///< the largest of theirs
+  std::shared_ptr<sqlite3_stmt> statement;
+  std::vector<std::string> columns;
+  /// The last type whose fields select() has matched, and the column of each.
+  const Record* matched = nullptr;
+  std::vector<int> positions;
+};
+
+struct Session {
+  // These two are set during a statement.
+  Run* run = nullptr;
+  Prepared* prepared = nullptr;
+  bool is_declaring = false;  ///< SQLite also asks the authorizer about the definition of a virtual table
+  std::set<std::string> collations;
+};
+
+/// Makes a relation a virtual table, which is described at its first use.
+void add_virtual_table(sqlite3* connection, Session& session, Entry entry);
+/// Takes from a connection all that a statement must not do, and sets its limits.
+void confine(sqlite3* connection, Session& session);
+/// Replaces sum() by one that adds decimals exactly.
+void add_decimal_sum(sqlite3* connection, Session& session);
+
+/// Throws unless a function of SQLite has succeeded.
+void require_ok(int code);
+
+/// Also that of the result of a query.
+inline constexpr int value_bytes_limit = 4 << 20;
+inline constexpr std::string_view only_reads = "SQL can only read, with SELECT. Change data with commands";
+
+}  // namespace flotilla::sql

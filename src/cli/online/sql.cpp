@@ -1,0 +1,233 @@
+// The verb `sql`.
+#include <algorithm>
+#include <iostream>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "base/printable.hpp"
+#include "cli/common/bytes.hpp"
+#include "cli/common/connection.hpp"
+#include "cli/common/values.hpp"
+#include "cli/online/sql_output.hpp"
+#include "flotilla/model/tokens.hpp"
+#include "flotilla/value_text.hpp"
+
+namespace flotilla::cli {
+namespace {
+
+constexpr std::string_view sql_shortcuts = R"(  .tables           list the tables, indexes and totals, with their sizes
+  .columns [TABLE]  list the columns, with their types
+  .plan STATEMENT   show how a statement would find its rows
+)";
+
+constexpr std::string_view sql_examples = R"(The dialect is that of SQLite, and statements can only read:
+
+  flotilla sql 'SELECT city, count(*) FROM users GROUP BY 1'
+  flotilla sql --csv 'SELECT * FROM orders WHERE day >= ? AND total > ?' 2026-12-01 100
+
+A plain table has the columns key and value. The cells of an imported CSV file are texts in JSON, so convert numbers before
+you compare or sort them:
+
+  flotilla sql "SELECT value->>'name' FROM people WHERE CAST(value->>'age' AS NUMERIC) > 30"
+
+Without STATEMENT, it reads statements that end in a semicolon from standard input, with a prompt on a terminal. These
+shortcuts can take the place of a statement:
+
+)";
+
+struct SqlWords {
+  ConnectionWords connection;
+  std::string statement;
+  std::vector<std::string> parameters;
+  const CLI::Option* given = nullptr;  ///< the statement
+  Seconds timeout = sql::Limits().time;
+  bool local = false;
+  bool watch = false;
+  bool csv = false;
+  bool json = false;
+};
+
+/// Returns the size of the first statement or shortcut, with its end; 0 if it is not complete.
+std::size_t first_statement_size(std::string_view text) {
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const std::string_view rest = text.substr(at);
+    if (rest[0] == ';') return at + 1;
+    if (rest[0] == '\n' && text.starts_with('.') && !text.starts_with(".plan")) return at + 1;
+    const bool is_comment = rest.starts_with("--") || rest.starts_with("/*");
+    if (!is_comment && std::string_view("'\"`[").find(rest[0]) == std::string_view::npos) continue;
+    const std::string_view end = rest[0] == '-'   ? "\n"
+                                 : rest[0] == '/' ? "*/"
+                                 : rest[0] == '[' ? "]"
+                                                  : rest.substr(0, 1);
+    at = text.find(end, at + (is_comment ? 2 : 1));
+    if (at == std::string_view::npos) break;
+    at += end.size() - 1;
+  }
+  return 0;
+}
+
+/// Removes the white space, semicolons and complete comments before a statement.
+void skip_to_statement(std::string& text) {
+  while (true) {
+    text.erase(0, text.find_first_not_of(" \t\r\n;"));
+    const std::size_t end = text.starts_with("--")   ? text.find('\n')
+                            : text.starts_with("/*") ? text.find("*/", 2)
+                                                     : std::string::npos;
+    if (end == std::string::npos) return;
+    text.erase(0, end + (text[end] == '*' ? 2 : 1));
+  }
+}
+
+class SqlShell {
+ public:
+  SqlShell(const SqlWords& words, Client& client)
+      : words_(words),
+        client_(client),
+        options_{.consistency = words.local ? Consistency::local : Consistency::linearizable,
+                 .timeout = std::chrono::ceil<std::chrono::milliseconds>(words.timeout)} {}
+
+  int run(const std::string& text) {
+    std::vector<sql::Value> parameters;
+    for (const std::string& word : words_.parameters) parameters.push_back(detail::sql_value_of_word(word));
+    if (!text.starts_with('.')) return ask(text, parameters);
+    const std::string name = text.substr(0, text.find_first_of(" \t\r\n;"));
+    const std::string rest(
+        detail::trimmed(text.substr(name.size(), text.size() - name.size() - (text.ends_with(';') ? 1 : 0))));
+    if (name == ".plan") return ask("EXPLAIN QUERY PLAN " + rest, parameters);
+    if (name == ".tables" && rest.empty()) return ask("SELECT * FROM flotilla_tables", parameters);
+    if (name == ".columns" || name == ".schema")
+      return list_columns(rest.empty() && !parameters.empty() ? words_.parameters[0] : rest);
+    print(name == ".help" ? stdout : stderr,
+          fmt::format("End each statement with a semicolon. The shortcuts are:\n{}  .quit\n", sql_shortcuts));
+    return name == ".help" ? Exit::done : Exit::refused;
+  }
+
+  /// A script ends at its first error.
+  int run_input() {
+    const bool prompts = ::isatty(STDIN_FILENO) != 0;
+    if (prompts) print(stderr, "End each statement with a semicolon. .help lists the shortcuts, and Ctrl-D quits.\n");
+    std::string text;
+    for (std::string line; print(stderr, !prompts       ? ""
+                                         : text.empty() ? "sql> "
+                                                        : "...> "),
+                           std::getline(std::cin, line);) {
+      text.append(line).append("\n");
+      for (std::size_t size = 0; skip_to_statement(text), (size = first_statement_size(text)) > 0;
+           text.erase(0, size)) {
+        if (text.starts_with(".quit") || text.starts_with(".exit")) return Exit::done;
+        if (const int status = run(text.substr(0, size)); status != Exit::done && !prompts) return status;
+      }
+      if (text.size() > sql::statement_bytes_max) return run(text);  // the member says why
+    }
+    if (prompts) print(stderr, "\n");
+    return text.empty() ? Exit::done : run(text);
+  }
+
+ private:
+  int list_columns(std::string table) {
+    if (table.empty()) return ask("SELECT * FROM flotilla_columns", {});
+    std::erase(table, '"');
+    // The first part fails for a table that cannot be read.
+    return ask(fmt::format("SELECT name, type, in_key, optional, hidden FROM flotilla_columns "
+                           "WHERE NOT EXISTS (SELECT 1 FROM \"{}\" WHERE 0) AND table_name = ? COLLATE NOCASE",
+                           table),
+               {table});
+  }
+
+  int ask(const std::string& text, const std::vector<sql::Value>& parameters) {
+    const auto call = sql::statement(text, parameters);
+    const Result<sql::Rows> found = client_.query(call, options_);
+    if (!found) return refuse(explained(found.error()));
+    show(*found);
+    return words_.watch ? follow(call, *found) : Exit::done;
+  }
+
+  int follow(const detail::QueryCall<sql::Rows>& call, std::optional<sql::Rows> shown) {
+    std::mutex mutex;
+    std::optional<Error> refusal;
+    const auto tell = [&](const Result<model::Answer<sql::Rows>>& answer) {
+      const std::lock_guard lock(mutex);
+      if (!answer && model::is_denied(answer.error())) {
+        refusal = answer.error();
+      } else if (!answer) {
+        shown.reset();
+        refuse(explained(answer.error()));
+      } else if (std::exchange(shown, answer->value) != answer->value) {
+        print(stdout, words_.json ? "" : "\n");
+        show(answer->value);
+      }
+    };
+    const auto live = client_.live_query(call, tell, options_);
+    if (!live) return refuse(live.error());
+    return keep_following([&] {
+      const Result<void> connected = live->connected();
+      const std::lock_guard lock(mutex);
+      return refusal ? fail(*refusal) : connected;
+    });
+  }
+
+  void show(const sql::Rows& found) const {
+    print(stdout, words_.json      ? without_controls(sql::to_json(found)) + "\n"
+                  : words_.csv     ? csv_text(found, ::isatty(STDOUT_FILENO) != 0)
+                  : is_plan(found) ? plan_text(found)
+                                   : aligned_text(found));
+  }
+
+  static Error explained(const Error& error) {
+    if (error != Errc::unknown_command && error != Errc::version_unsupported)
+      return {error.code(), printable(error.message()), error};
+    return {error.code(), "SQL needs a member of version 1.2 or newer whose program adds model::sql", error};
+  }
+
+  const SqlWords& words_;
+  Client& client_;
+  const model::QueryOptions options_;
+};
+
+std::vector<std::string> sql_parameters_in(const CLI::App& verb) {
+  std::vector<std::string> words = verb.remaining();
+  const auto mark = std::find(words.begin(), words.end(), "--");
+  for (const std::string& word : std::span(words.begin(), mark)) {
+    if (word.size() > 1 && word[0] == '-' && (word[1] < '0' || word[1] > '9'))
+      throw CLI::ValidationError(word,
+                                 "there is no such option. If it is a statement or a value, put -- before STATEMENT");
+  }
+  if (mark != words.end()) words.erase(mark);
+  return words;
+}
+
+int run_sql(const SqlWords& words) {
+  auto client = connect(words.connection, words.local);
+  if (!client) return refuse(client.error());
+  SqlShell shell(words, *client);
+  return words.given->count() > 0 ? shell.run(words.statement) : shell.run_input();
+}
+
+}  // namespace
+
+void add_sql(Program& program) {
+  auto [verb, words] = program.add<SqlWords>(
+      "sql", "run or follow a SQL statement that reads",
+      fmt::format("{}{}\nExit status: 0 done; 1 failed or refused; 64 wrong usage.", sql_examples, sql_shortcuts),
+      run_sql);
+  add_connection(verb, words.connection);
+  words.given = verb.add_option("STATEMENT", words.statement,
+                                "a SELECT or a shortcut, followed by a value for each question mark: a number, null, "
+                                "or a text. Write the text 7 as '\"7\"'");
+  // As the values of an option, the parser would split a JSON array at its commas.
+  verb.allow_extras()->parse_complete_callback(
+      [&verb = verb, &words = words] { words.parameters = sql_parameters_in(verb); });
+  verb.add_flag("--csv", words.csv, "print CSV with a header. NULL is an empty cell");
+  verb.add_flag("--json", words.json, "print one line of JSON with the columns and the rows")->excludes("--csv");
+  verb.add_flag("--watch", words.watch, "print the result again whenever it changes")->needs("STATEMENT");
+  verb.add_flag("--local", words.local, "read what the member knows, which may be old. This works without a majority");
+  add_duration(verb, "--timeout", words.timeout, "end a statement after this time. Default: 1m",
+               std::chrono::milliseconds(1));
+}
+
+}  // namespace flotilla::cli

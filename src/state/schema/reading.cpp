@@ -1,0 +1,80 @@
+#include "flotilla/model/reading.hpp"
+
+#include "base/assert.hpp"
+#include "state/txn/database.hpp"
+#include "state/values/readers_program.hpp"
+#include "state/values/token_rows.hpp"
+
+namespace flotilla::detail {
+namespace {
+
+state::ReadersProgram& readers_program(const ReadTxn& txn) {
+  state::ReadersProgram* const program = ReadTxnState::of(txn).database().program();
+  FLOTILLA_ASSERT(program != nullptr);
+  return *program;
+}
+
+/// The query was admitted in the same transaction, so its token is valid.
+model::Rights rights_of_reader(const ReadTxn& txn) {
+  auto token = state::decode_token(txn.table(state::tokens_table).get(txn.caller()));
+  return token ? std::move(token->rights) : model::Rights();
+}
+
+}  // namespace
+
+const decltype(Declarations::tables)& Reading::declared(const ReadTxn& txn) {
+  return readers_program(txn).tables;
+}
+
+void* Reading::cache(const ReadTxn& txn, std::shared_ptr<void> (*make)()) {
+  state::ReadersProgram& program = readers_program(txn);
+  std::call_once(program.has_cache, [&] { program.cache = make(); });
+  return program.cache.get();
+}
+
+Reading::Version Reading::version(const ReadTxn& txn) {
+  const state::Catalog& catalog = ReadTxnState::of(txn).catalog();
+  return {catalog.schema ? catalog.schema->revision() : 0, catalog.size()};
+}
+
+std::vector<std::string> Reading::plain_tables(const ReadTxn& txn) {
+  const state::Catalog& catalog = ReadTxnState::of(txn).catalog();
+  std::vector<std::string> names;
+  for (const auto& [name, entry] : catalog) {
+    if (!catalog.schema || catalog.schema->owner_of(name) == nullptr) names.push_back(name);
+  }
+  return names;
+}
+
+bool Reading::may_be_dropped(const ReadTxn& txn, std::string_view table) {
+  const state::StoredSchema* const schema = ReadTxnState::of(txn).catalog().schema.get();
+  if (schema == nullptr) return false;
+  if (const state::KnownTable* const known = schema->find(table))
+    return known->stored.phase == state::StoredTable::Phase::dropped;
+  return schema->find(table.substr(0, table.rfind('.'))) != nullptr;
+}
+
+Reading::Unnoticed::Unnoticed(const ReadTxn& txn) : txn_(ReadTxnState::of(txn)), query_(txn_.query()) {
+  txn_.set_query(nullptr);
+}
+
+Reading::Unnoticed::~Unnoticed() {
+  txn_.set_query(query_);
+}
+
+bool Reading::is_over(const ReadTxn& txn) {
+  QueryScope* const query = ReadTxnState::of(txn).query();
+  return query != nullptr && query->is_over();
+}
+
+Bytes Reading::rights(const ReadTxn& txn) {
+  return txn.caller().empty() ? Bytes() : encode_value(rights_of_reader(txn));
+}
+
+Result<void> Reading::may_read(const ReadTxn& txn, std::string_view table) {
+  if (txn.caller().empty()) return {};
+  return state::permit(txn.caller(), rights_of_reader(txn), {Permission::Kind::read, table},
+                       ReadTxnState::of(txn).catalog().schema.get());
+}
+
+}  // namespace flotilla::detail

@@ -1,0 +1,233 @@
+// How tables and their types appear in SQL, also while they change.
+#include "lib/sql/shop.hpp"
+#include "model/life.hpp"
+#include "state/txn/txn_state.hpp"
+#include "state/values/stored_schema.hpp"
+
+namespace flotilla::sql_test::columns {
+
+using model_test::Workbench;
+
+struct Shop {
+  Workbench bench{orders};
+  ReadTxn txn = (bench.run(add_orders).value(), bench.read());
+};
+
+TEST_CASE_FIXTURE(Shop, "sql: values are read and compared as people write them") {
+  check_rows(
+      txn,
+      {{"SELECT * FROM orders WHERE key = 1",
+        R"([1,'ann','paid','2026-11-30',0.1,'[\'gift\']','ab000000-0000-0000-0000-000000000000'])"},
+       {"SELECT DISTINCT state FROM orders ORDER BY state", "['open'],['paid'],['cancelled']"},
+       {"SELECT day, day_number, state_number FROM orders ORDER BY day LIMIT 1", "['stored:20260231',20260231,0]"},
+       {"SELECT sum(total), sum(total * 3), sum(total_units) FROM orders", "[0.0,0.0,0]"},
+       {"SELECT sum(total) OVER (ORDER BY key ROWS 1 PRECEDING) FROM orders", "[0.1],[0.3],[-0.1],[-0.3]"},
+       {"SELECT sum(key / 8.0), sum(NULL) FROM orders", "[1.25,null]"},
+       {"SELECT * FROM [orders.sales] WHERE state = 'paid'", "['paid',2,0.3]"},
+       {"SELECT key FROM [orders.by_tag] WHERE by_tag = 'rush'", "[2]"},
+       {"SELECT seller FROM [orders.by_name] WHERE by_name = 'ÉVA'", "['Éva']"},
+       {"WITH o AS MATERIALIZED (SELECT day FROM orders), d(x) AS MATERIALIZED (SELECT '2026-12-01 00:00' FROM orders) "
+        "SELECT count(*) FROM d CROSS JOIN o ON day = x",
+        "[4]"}});
+  check_rows(txn,
+             {{"state = 'cancelled'", "[3]"},
+              {"state = 2", "[3]"},
+              {"state_number = key - 1", "[2],[3]"},
+              {"state <> 'payed' COLLATE BINARY AND key = 1", "[1]"},
+              {"strftime('%m', day) = '11'", "[1]"},
+              {"day > '2026-12-01'", "[3]"},
+              {"payment = 'AB000000-0000-0000-0000-000000000000'", "[1]"},
+              {"total = '0.20'", "[2]"},
+              {"tags ->> 1 = 'rush'", "[2]"},
+              {"key = CAST('3rd' AS NUMERIC)", "[3]"},
+              {"seller = CAST(x'626f62' AS TEXT)", "[4]"}},
+             "SELECT key FROM orders WHERE ");
+}
+
+TEST_CASE_FIXTURE(Shop, "sql: a comparison that could only find nothing is refused with the right form") {
+  const std::string names = "one of 'open', 'paid', 'cancelled'";
+  check_refused(txn,
+                {{"state = 'payed'", names},
+                 {"state NOT IN ('open', 'Paid')", names},
+                 {"CASE state WHEN 'done' THEN 1 END", names},
+                 {"state = (SELECT 1)", "state_number"},
+                 {"day > 2026-01-01", "'2026-12-18'"},
+                 {"day = '01.12.2026'", "'2026-12-18'"},
+                 {"day IN (20261201, 20261202)", "'2026-12-18'"},
+                 {"day < '2026-02-30'", "'2026-12-18'"},
+                 {"payment = 'ab'", "a UUID"},
+                 {"total > '1,50'", "a number"},
+                 {"key <> '3rd'", "CAST"},
+                 {"tags = 'gift'", "json_each()"},
+                 {"seller = x'626f62'", "CAST"}},
+                "SELECT key FROM orders WHERE ");
+  CHECK_SAYS(sql::run(txn, "SELECT key FROM orders WHERE day = ?", {"today"}), "cannot compare day with 'today'");
+}
+
+TEST_CASE_FIXTURE(Shop, "sql: a decimal with more digits than a double has is never rounded") {
+  REQUIRE_OK(bench.run([](WriteTxn& write) {
+    orders(write).put(5, {.total = Money::from_units(123'456'789'012'345'678)});
+    orders(write).put(6, {.total = Money::from_units(100'000'000'000'000'000)});
+  }));
+  txn = bench.read();
+  check_refused(txn, {{"SELECT total FROM orders", "total_units"},
+                      {"SELECT key FROM orders WHERE total = 1234567890123456.78", "quotes"},
+                      {"SELECT sum(total) FROM orders WHERE key IN (1, 6)", "_units"}});
+  check_rows(txn, {{"SELECT total_units FROM orders WHERE total = '1234567890123456.78'", "[123456789012345678]"},
+                   {"SELECT sum(total_units) FROM orders WHERE key IN (1, 6)", "[100000000000000010]"}});
+}
+
+TEST_CASE_FIXTURE(Shop, "sql: keys and indexes serve conditions and orders") {
+  CHECK(plans(txn, "SELECT * FROM orders WHERE key > 2", "search by key (key in a range)"));
+  const std::string newest = "SELECT * FROM orders WHERE seller = 'ann' AND day < '2027-01-01' ORDER BY day DESC";
+  CHECK(plans(txn, newest, "search by index by_seller (seller = ?, day in a range)"));
+  CHECK(!plans(txn, newest, "TEMP B-TREE"));
+
+  const state::KnownTable& known = *detail::ReadTxnState::of(txn).catalog().schema->find("orders");
+  known.doubt_about(*known.stored.index("by_seller")) = true;
+  CHECK(plans(txn, newest, "TEMP B-TREE"));
+  CHECK(ask(txn, "SELECT key FROM orders WHERE seller = 'bob'") == "[4]");
+  CHECK(model::error_as<model::NotReady>(sql::run(txn, "SELECT * FROM [orders.by_seller]").error()));
+}
+
+TEST_CASE_FIXTURE(Shop, "sql: tables and columns are listed, and names that differ only in case stay apart") {
+  CHECK_SAYS(sql::run(txn, "SELECT * FROM [t#1]"), "flotilla_tables");
+  REQUIRE_OK(bench.run([](WriteTxn& write) {
+    for (const char* name : {"Orders", "T", "t"}) write.table(name).put("name", name);
+  }));
+  check_rows(
+      bench.read(),
+      {{"SELECT * FROM flotilla_tables WHERE kind <> 'index'",
+        "['Orders#1','plain',1],['T#1','plain',1],['orders','table',4],['orders.sales','total',3],['t#2','plain',1]"},
+       {"SELECT * FROM [t#2]", "['name','t']"},
+       {"SELECT name, in_key, hidden FROM flotilla_columns WHERE table_name = 'orders.sales'",
+        "['state',1,0],['count',0,0],['sum_total',0,0],['state_number',1,1],['sum_total_units',0,1]"}});
+  CHECK_SAYS(sql::run(txn, "SELECT * FROM [t#2]"), "no such table");  // the older transaction
+}
+
+constexpr auto lines = model::table<std::pair<int, int>, int>("lines");
+
+TEST_CASE("sql: a join begins with the table that its condition makes small") {
+  Workbench bench(orders, lines);
+  REQUIRE_OK(bench.run([](WriteTxn& txn) {
+    for (int line = 0; line < 12'000; ++line) lines(txn).put({line / 4, line}, 1);
+    for (int key = 0; key < 3000; ++key) orders(txn).put(key, {});
+  }));
+  CHECK(plans(bench.read(), "SELECT sum(value) FROM lines JOIN orders ON key = key_1 WHERE total > 9", "key_1 = ?"));
+}
+
+template <class Txn>
+constexpr bool can_select = requires(Txn& txn) {
+  sql::select<int>(txn, "");
+};
+static_assert(can_select<const ReadTxn> && !can_select<WriteTxn> && !can_select<model::Reader>);
+
+TEST_CASE_FIXTURE(Shop, "sql: select() binds typed parameters, and fills fields only with values that fit") {
+  const Order first = *orders(txn).get(1);
+  const auto same = sql::select<Order>(
+      txn, "SELECT * FROM orders WHERE (seller, state, day, total, tags, payment) = (?, ?, ?, ?, ?, ?)", first.seller,
+      first.state, first.day, first.total, first.tags, first.payment);
+  REQUIRE_OK(same);
+  CHECK(encode_value(*same) == encode_value(std::vector{first}));
+  using Mixed = std::tuple<std::uint64_t, bool, float, std::optional<int>, std::string, std::chrono::seconds>;
+  CHECK(sql::select<Mixed>(txn, "SELECT ?, ?, ?, ?, ?, ?", UINT64_MAX, true, 0.1F, std::nullopt, "'; --", 5s) ==
+        std::vector<Mixed>{{UINT64_MAX, true, 0.1F, {}, "'; --", 5s}});
+  CHECK_SAYS(sql::select<Order>(txn, "SELECT seller FROM orders WHERE 0"), "AS state");
+  CHECK_SAYS(sql::select<Order>(txn, "SELECT * FROM orders a, orders b"), "exactly one column");
+  CHECK_SAYS(sql::select<int>(txn, "SELECT 1, 2"), "has 2 columns");
+  CHECK_SAYS(sql::select<int>(txn, "SELECT NULL"), "std::optional");
+  CHECK_SAYS(sql::select<std::uint8_t>(txn, "SELECT 256"), "cannot hold 256");
+  CHECK_SAYS(sql::select<int>(txn, "SELECT 1.5"), "cannot hold 1.5");
+  CHECK_SAYS(sql::select<Money>(txn, "SELECT 1.0 / 3"), "round()");
+  CHECK(sql::select<Money>(txn, "SELECT round(1.0 / 3, 2)") == std::vector{Money::from_units(33)});
+}
+
+using Three = std::tuple<int, int, int>;
+using Nine = std::tuple<Three, Three, Three>;
+struct Tree {
+  std::string name;
+  std::vector<Tree> below;
+};
+struct Wide {
+  Nine a, b, c, d, e, f, g, h;
+  Tree tree;
+  int key_2;
+};
+using Either = std::variant<int, std::string>;
+constexpr auto wide = model::table<std::tuple<Either, int, Either>, Wide>("wide", model::total("all"));
+
+TEST_CASE("sql: variant keys, recursive rows, and more than 64 columns") {
+  Workbench bench(wide);
+  REQUIRE_OK(bench.run([](WriteTxn& txn) {
+    wide(txn).put({"a", 1, "z"}, {.tree = {"root", {{"twig", {{"leaf", {}}}}}}, .key_2 = 5});
+    wide(txn).put({7, 2, 8}, {});
+  }));
+  check_rows(bench.read(),
+             {{"SELECT key_1 ->> 1, key_2, key_3 ->> 1, key_2_, h_3_3 FROM wide", "[7,2,8,0,0],['a',1,'z',5,0]"},
+              {"SELECT tree_below ->> '$[0].below[0].name' FROM wide WHERE tree_name = 'root'", "['leaf']"},
+              {"SELECT * FROM [wide.all]", "[2]"}});
+}
+
+struct FirstPost {
+  std::string author;
+};
+struct Post {
+  int stars;
+  std::string author;
+};
+constexpr auto first_posts = model::table<int, FirstPost>("posts");
+constexpr auto with_stars = model::layout<FirstPost, Post>("stars", [](Post& post) { post.stars = 3; });
+constexpr auto by_author = model::index("by_author", &Post::author);
+constexpr auto posts = model::table<int, Post>("posts", with_stars, by_author);
+constexpr auto articles = model::table<long, Post>(
+    "articles", with_stars, by_author,
+    model::was(
+        "posts", [](const int& key) { return -long{key}; }, [](const long& key) { return static_cast<int>(-key); }));
+
+TEST_CASE("sql: answers are right at each moment of a layout, an index build and a move") {
+  const auto program = [](const auto& table) {
+    return Commands()
+        .add(table)
+        .add("nothing", [](WriteTxn&, const Args&) { return Bytes(); })
+        .add("fill", [](WriteTxn& txn, const Args&) {
+          for (int key = 0; key < 300; ++key) first_posts(txn).put(key, {"u" + std::to_string(key % 100)});
+          return Bytes();
+        });
+  };
+  model_test::Life life(program(first_posts));
+  REQUIRE_OK(life.command(0, "fill", {}));
+  const auto migrate = [&](const Cases& cases) {
+    int halfway = 0;
+    while (check_rows(life.txn(), cases), !life.plan().empty()) {
+      const Status::Step step = life.status(0).steps[0];
+      halfway += step.rows_done > 0 && step.rows_done < 300 ? 1 : 0;
+      if (step.state != Status::Step::State::running) life.begin_step(0, {}, 500);
+      REQUIRE_OK(life.command(0, "nothing", {}));
+      life.run_for(20ms);
+    }
+    CHECK(halfway > 0);
+  };
+  life.upgrade(program(posts));
+  CHECK_SAYS(sql::run(life.txn(), "SELECT * FROM [posts.by_author]"), "DB::migrate()");
+  migrate({{"SELECT key, stars FROM posts WHERE author = 'u7' ORDER BY key", "[7,3],[107,3],[207,3]"}});
+  life.upgrade(program(articles));
+  migrate({{"SELECT key FROM articles WHERE author = 'u7' ORDER BY key", "[-207],[-107],[-7]"},
+           {"SELECT key FROM articles WHERE key < -297 ORDER BY key", "[-299],[-298]"},
+           {"SELECT count(*) FROM [articles.by_author]", "[300]"}});
+  check_refused(life.txn(),
+                {{"SELECT * FROM posts", "no such table"}, {"SELECT * FROM [posts.by_author]", "was dropped"}});
+}
+
+TEST_CASE("sql: a row of another type is an error that names it") {
+  const auto put = [](WriteTxn& txn, const Args& args) {
+    return txn.table("posts").put(encode_key(7), args[0]), Bytes();
+  };
+  testing::Cluster cluster(Commands().add(first_posts).add("put", put), {1});
+  for (const std::string_view row :
+       {"", "\x90", "\x91", "\x91\x07", "\x91\xc0", "\x91\xdb\xff\xff\xff\xff", "\xc1xy\x91\xa0"}) {
+    REQUIRE_OK(cluster.command(0, "put", {row}));
+    CHECK_SAYS(sql::run(cluster.read(0).value(), "SELECT * FROM posts"), "the row 7 of posts cannot be read");
+  }
+}
+
+}  // namespace flotilla::sql_test::columns
