@@ -1,4 +1,4 @@
-db_tests = executable('test_db', 'asio_test.cpp', 'db_test.cpp', 'speed_test.cpp', 'thread_executor_test.cpp', 'typed_calls_test.cpp',
+db_tests = executable('test_db', 'asio_test.cpp', 'db_test.cpp', 'prefetch_test.cpp', 'speed_test.cpp', 'thread_executor_test.cpp', 'typed_calls_test.cpp',
   objects: simulator, dependencies: [testing_dep, test_dep])
 test('db', db_tests, args: '--source-file-exclude=*/speed_test.cpp', suite: ['unit', 'threads'], timeout: 300, priority: 1)
 test('speed', db_tests, args: '--source-file=*/speed_test.cpp', suite: ['unit', 'threads'], timeout: 120)

@@ -2,21 +2,26 @@
 #pragma once
 
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <cstddef>
 #include <filesystem>
 #include <fstream>
+#include <string>
 #include <system_error>
+#include <vector>
 
 #include "support/temp_dir.hpp"
 
 namespace flotilla::test {
 
-/// The pages of 4 KiB that this thread, or with RUSAGE_SELF this process, has requested from a disk.
-inline long requested_pages(int who = RUSAGE_THREAD) {
+/// The pages of 4 KiB that this thread has requested from a disk.
+inline long requested_pages() {
   rusage used{};
-  ::getrusage(who, &used);
+  ::getrusage(RUSAGE_THREAD, &used);
   return used.ru_inblock / 8;
 }
 
@@ -26,6 +31,18 @@ inline void evict_file(const std::filesystem::path& path) {
   ::fdatasync(file);
   ::posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
   ::close(file);
+}
+
+inline std::size_t cached_bytes(const std::filesystem::path& path) {
+  const std::size_t bytes = std::filesystem::file_size(path);
+  const std::size_t page_bytes = ::sysconf(_SC_PAGESIZE);
+  std::vector<unsigned char> pages(bytes / page_bytes + 1);
+  const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  void* const map = ::mmap(nullptr, bytes, PROT_READ, MAP_SHARED, file, 0);
+  ::mincore(map, bytes, pages.data());
+  ::munmap(map, bytes);
+  ::close(file);
+  return page_bytes * std::ranges::count(pages, 1);
 }
 
 /// A temporary directory in /var/tmp, because the usual place is often in memory.
@@ -38,14 +55,15 @@ struct DiskDir {
   std::error_code error;
 };
 
-/// Whether the files of a DiskDir can be evicted, and the system counts their reads.
+/// Whether the files of a DiskDir can be evicted, and the system reads and counts them in pages of 4 KiB.
 inline bool has_cold_files() {
   static const bool has = [] {
     const DiskDir directory;
     std::ofstream(directory.path / "probe") << std::string(8192, 'x');
     evict_file(directory.path / "probe");
     const long before = requested_pages();
-    return std::ifstream(directory.path / "probe").get() == 'x' && requested_pages() > before;
+    return ::sysconf(_SC_PAGESIZE) == 4096 && std::ifstream(directory.path / "probe").get() == 'x' &&
+           requested_pages() > before;
   }();
   return has;
 }

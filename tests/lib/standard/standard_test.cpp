@@ -7,6 +7,7 @@
 
 #include "flotilla/testing.hpp"
 #include "standard/etag.hpp"
+#include "support/hinted_keys.hpp"
 
 using namespace flotilla;
 using namespace std::string_literals;
@@ -26,6 +27,20 @@ const Bytes no = "\0"s;
 }  // namespace
 
 TEST_SUITE("lib.standard") {
+  TEST_CASE("the standard commands name their keys") {
+    const Commands commands = standard_commands();
+    const auto keys = [&](const std::string& name, const std::vector<std::string_view>& args) {
+      return test::hinted_keys(commands, name, args);
+    };
+    for (const char* name : {"put", "put_if_absent", "cas", "compare_and_swap", "compare_and_remove"})
+      CHECK(keys(name, {"t", "k", "v"}) == "t:k ");
+    CHECK(keys("remove", {"t", "k"}) == "t:k ");
+    CHECK(keys("batch", {"absent", "t", "a", "put", "u", "b", "v"}) == "t:a u:b ");
+    CHECK(keys("remove_batch", {"remove", "t", "a"}) == "t:a ");
+    CHECK(keys("batch", {"put", "t"}).empty());
+    CHECK(keys("noop", {}).empty());
+  }
+
   TEST_CASE("put stores and replaces a value, and returns nothing") {
     Standard db;
     CHECK(db.ok("put", {"t", "k", "a"}).empty());

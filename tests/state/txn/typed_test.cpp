@@ -438,3 +438,24 @@ TEST_CASE("types that would lose information are refused") {
 }
 
 TEST_SUITE_END();
+
+TEST_CASE("values and keys have the same bytes wherever the writer's buffer ends") {
+  for (std::size_t size = 990; size < 1040; ++size) {
+    const std::string text(size, 't');
+    const std::tuple value(text, std::uint64_t{0x4142434445464748}, 0.5, text + text + text, std::uint8_t{'z'});
+    msgpack::sbuffer packed;
+    msgpack::pack(packed, value);
+    REQUIRE(encode_value(value) == std::string_view(packed.data(), packed.size()));
+    const std::string ended = text + std::string(2, '\0');
+    REQUIRE(encode_key(value) == ended + "ABCDEFGH" + encode_key(0.5) + text + text + ended + "z");
+
+    flotilla::ValueWriter writer;
+    writer.text(text);
+    writer.natural('n');
+    flotilla::ValueWriter copy;
+    copy = writer;
+    REQUIRE(writer.take() == encode_value(text) + "n");
+    REQUIRE(copy.take() == encode_value(text) + "n");
+    REQUIRE(writer.take().empty());
+  }
+}
