@@ -114,7 +114,7 @@ void ValueWriter::map(std::size_t size) {
 // msgpack-c has a decoder, too. But it first makes a tree of all values, which needs up to 24 times the memory of the bytes.
 
 /// Reads a number with its highest byte first. Requires: it has 1 to 8 bytes, and so many are left.
-inline std::uint64_t ValueReader::take(std::size_t bytes) {
+std::uint64_t ValueReader::take(std::size_t bytes) {
   std::uint64_t value = 0;
   if (rest_.size() >= sizeof value) {
     std::memcpy(&value, rest_.data(), sizeof value);
@@ -169,7 +169,12 @@ bool ValueReader::integer(std::int64_t& value) {
   return true;
 }
 
-[[gnu::flatten]] bool ValueReader::natural(std::uint64_t& value) {
+bool ValueReader::natural(std::uint64_t& value) {
+  if (!rest_.empty() && static_cast<unsigned char>(rest_[0]) < few_pairs) {
+    value = static_cast<unsigned char>(rest_[0]);
+    rest_.remove_prefix(1);
+    return true;
+  }
   if (!rest_.empty() && static_cast<unsigned char>(rest_[0]) == natural_64) {
     if (rest_.size() < 9) return false;
     rest_.remove_prefix(1);
@@ -230,12 +235,12 @@ bool ValueReader::size_of(std::size_t& size, unsigned char few, unsigned char fe
   } else {
     return false;
   }
-  if (size <= rest_.size() / least_bytes) return true;
+  if (size * least_bytes <= rest_.size()) return true;
   rest_ = before;
   return false;
 }
 
-[[gnu::flatten]] bool ValueReader::text(std::string_view& bytes) {
+bool ValueReader::text(std::string_view& bytes) {
   if (rest_.empty()) return false;
   const auto type = static_cast<unsigned char>(rest_[0]);
   std::size_t size = 0;
@@ -252,7 +257,7 @@ bool ValueReader::size_of(std::size_t& size, unsigned char few, unsigned char fe
   return true;
 }
 
-[[gnu::flatten]] bool ValueReader::list(std::size_t& size) {
+bool ValueReader::list(std::size_t& size) {
   if (depth_ == depth_max || !size_of(size, few_elements, few_elements + 15, list_16, 1)) return false;
   ++depth_;
   return true;

@@ -20,6 +20,12 @@ inline int compare_keys(std::string_view left, std::string_view right) noexcept 
     const auto other = at<std::uint64_t>(right, done);
     if (one != other) return __builtin_bswap64(one) < __builtin_bswap64(other) ? -1 : 1;
   }
+  if (done + sizeof(std::uint32_t) <= common) {
+    const auto one = at<std::uint32_t>(left, done);
+    const auto other = at<std::uint32_t>(right, done);
+    if (one != other) return __builtin_bswap32(one) < __builtin_bswap32(other) ? -1 : 1;
+    done += sizeof(std::uint32_t);
+  }
   for (; done < common; ++done) {
     if (left[done] != right[done]) return at<std::uint8_t>(left, done) - at<std::uint8_t>(right, done);
   }
