@@ -11,6 +11,7 @@ foreach name, parts : {
   'indexes': ['indexes.cpp', []],
   'auction': ['auction/auction.cpp', []],
   'job_queue': ['job_queue.cpp', []],
+  'ledger_demo': ['ledger/main.cpp', []],
   'locks': ['locks.cpp', []],
   'scores': ['scores.cpp', asio_dep],
   'chat': ['chat.cpp', asio_dep],

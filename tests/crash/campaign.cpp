@@ -51,6 +51,7 @@ std::vector<std::string> workload_names() {
   std::vector<std::string> names;
   for (const Workload& one : workloads()) names.emplace_back(one.name);
   names.emplace_back("db");
+  names.emplace_back("indexes");
   return names;
 }
 

@@ -1,5 +1,6 @@
 #include "journal_judge.hpp"
 
+#include "flotilla/model.hpp"
 #include "journal/journal.hpp"
 #include "judge.hpp"
 #include "repair/archive_check.hpp"
@@ -24,7 +25,12 @@ std::string judge_journal(const CrashMember& member, const Truth& truth, const s
   const auto restored = flotilla::repair::restore_moment(
       {.files = files, .prepare_ahead = false},
       {.archive = archive, .cluster = cluster, .index = wanted, .map_bytes = 64U << 20}, scratch);
-  return restored ? check_contents(scratch, truth, wanted.value) : restored.error().message();
+  if (!restored) return restored.error().message();
+  if (std::string wrong = check_contents(scratch, truth, wanted.value); !wrong.empty()) return wrong;
+  const auto store = flotilla::state::Store::open({.directory = scratch / "state", .map_size = 64U << 20}, commands());
+  const auto verified =
+      store ? flotilla::model::verify((*store)->read().value(), commands()) : flotilla::fail(store.error());
+  return verified ? "" : verified.error().message();
 }
 
 }  // namespace crash

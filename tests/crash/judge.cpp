@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "base/codec.hpp"
+#include "indexed.hpp"
 #include "lmdb_file.hpp"
 #include "recorder.hpp"
 
@@ -208,6 +209,8 @@ class Judge {
     }
     member_.flush();
     complain_if(check_contents(data_dir, truth_, applied));
+    const auto verified = flotilla::model::verify(member_.started().store().read().value(), commands());
+    if (!verified) complain(verified.error().message());
   }
   void complain_if(const std::string& what) {
     if (!what.empty()) complain(what);
@@ -241,7 +244,7 @@ std::string check_contents(const std::filesystem::path& data_dir, const Truth& t
   const Tables tables = read_tables(read_whole(data_dir / "state" / "data.mdb"));
   std::uint64_t sum = 0;
   for (const auto& [name, part] : tables.sums) {
-    if (name != "__flotilla") sum += part;
+    if (name != "__flotilla" && !is_index_table(name)) sum += part;
   }
   if (sum != truth.sum_at(index))
     return fmt::format("the database does not have the contents that entry {} leaves", index);

@@ -190,7 +190,7 @@ bool parse(int count, char** values, Arguments& arguments) {
       arguments.seed = std::stoull(value);
     } else if (name == "--workload") {
       arguments.workload = value;
-      if (value != "db" && find_workload(value) == nullptr) return false;
+      if (value != "db" && value != "indexes" && find_workload(value) == nullptr) return false;
     } else if (name == "--rule") {
       arguments.rule = rule_of(value);
       if (!arguments.rule) return false;

@@ -8,6 +8,7 @@
 
 #include "base/assert.hpp"
 #include "flotilla/txn.hpp"
+#include "indexed.hpp"
 #include "lmdb_file.hpp"
 #include "state/values/payload.hpp"
 #include "support/skewed.hpp"
@@ -115,6 +116,15 @@ flotilla::Commands commands() {
     if (fails(number)) return flotilla::fail(flotilla::Errc::not_found, "fails on purpose");
     return std::to_string(txn.index().value);
   });
+  commands.add(items).add("items",
+                          [](flotilla::WriteTxn& txn, const flotilla::Args& args) -> flotilla::Result<flotilla::Bytes> {
+                            const std::uint64_t number = number_from(args[0], 10);
+                            change_items(number, [&](std::uint64_t key, const std::optional<Item>& row) {
+                              row ? items(txn).put(key, *row) : void(items(txn).remove(key));
+                            });
+                            if (fails(number)) return flotilla::fail(flotilla::Errc::not_found, "fails on purpose");
+                            return std::to_string(txn.index().value);
+                          });
   return commands;
 }
 
@@ -180,7 +190,13 @@ void Model::apply(const flotilla::raft::Entry& entry) {
     if (!session.seen.insert(command->call.sequence).second) return;
   }
   const std::uint64_t number = number_from(command->args[0], 10);
-  if (!fails(number)) work(*this, number);
+  if (fails(number)) return;
+  if (command->name == "work") work(*this, number);
+  if (command->name != "items") return;
+  change_items(number, [this](std::uint64_t key, const std::optional<Item>& row) {
+    row ? put("items", flotilla::encode_key(key), flotilla::encode_value(*row))
+        : remove("items", flotilla::encode_key(key));
+  });
 }
 
 // ---- the truth

@@ -74,14 +74,14 @@ Recording record(const std::string& workload, std::uint64_t seed, const std::fil
   Recording recording;
   recording.workload = workload;
   recording.seed = seed;
-  recording.sole = workload == "db";
+  recording.sole = workload == "db" || workload == "indexes";
   std::filesystem::create_directory(root);
   const std::filesystem::path data_dir = root / "data";
   Recorder::ignore_syncs(planted.ignored_syncs);
   Recorder::begin(root, Disk());
   Recorder::set_fault(planted.fault);
   if (recording.sole) {
-    if (auto done = run_db(data_dir, seed); !done) recording.failure = done.error().message();
+    if (auto done = run_db(data_dir, seed, workload == "indexes"); !done) recording.failure = done.error().message();
   } else {
     recording.failure = run_driver(*find_workload(workload), seed, data_dir, planted, recording.truth);
   }

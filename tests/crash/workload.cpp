@@ -281,7 +281,7 @@ Result<void> Driver::step(const Workload& workload) {
 
 // ---- a real database
 
-Result<void> run_db(const std::filesystem::path& data_dir, std::uint64_t seed) {
+Result<void> run_db(const std::filesystem::path& data_dir, std::uint64_t seed, bool has_items) {
   constexpr unsigned callers = 3;
   Random random(seed);
   flotilla::Options options;
@@ -305,14 +305,16 @@ Result<void> run_db(const std::filesystem::path& data_dir, std::uint64_t seed) {
     std::vector<std::thread> threads;
     std::vector<flotilla::Error> errors;
     std::mutex mutex;
+    std::atomic<bool> is_migrating = has_items && opened == 1;
     for (unsigned caller = 0; caller < callers; ++caller) {
       threads.emplace_back([&, own = mixed(seed, 10 * opened + caller)] {
         Random numbers(own);
         std::vector<std::future<Result<flotilla::Bytes>>> futures;
-        for (int i = 0; i < 25; ++i) {
+        for (int i = 0; i < 25 || (is_migrating && i < 100); ++i) {
           const std::string number = std::to_string(numbers.next());
           const std::string filler(numbers.below(2500), 'f');
-          auto result = db->command("work", {number, filler}).get();
+          if (is_migrating) std::this_thread::sleep_for(std::chrono::milliseconds(5));
+          auto result = db->command(has_items ? "items" : "work", {number, filler}).get();
           if (result) {
             Recorder::mark(MarkKind::acknowledged, std::stoull(*result));
           } else if (result.error() != Errc::not_found) {
@@ -321,6 +323,13 @@ Result<void> run_db(const std::filesystem::path& data_dir, std::uint64_t seed) {
           }
         }
       });
+    }
+    if (is_migrating) {
+      const Result<void> migrated =
+          db->migrate({.rows_per_second = seed % 2 == 0 ? 10'000 : flotilla::detail::MigrateOptions::adaptive});
+      is_migrating = false;
+      const std::lock_guard lock(mutex);
+      if (!migrated) errors.push_back(migrated.error());
     }
     if (opened > 0) {
       if (auto compacted = db->compact().get(); !compacted) errors.push_back(compacted.error());

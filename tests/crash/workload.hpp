@@ -36,7 +36,7 @@ struct Workload {
   std::array<unsigned, steps> weights{};  ///< relative frequencies, in the order of Step
   std::size_t filler_bytes_max = 0;       ///< largest second argument of a command
 };
-/// All workloads except "db", which runs a real database with its threads.
+/// All workloads except "db" and "indexes", which run a real database with its threads.
 const std::vector<Workload>& workloads();
 const Workload* find_workload(std::string_view name);
 
@@ -74,6 +74,7 @@ class Driver {
 };
 
 /// Opens and closes a one-member database three times. Several threads use it at once. Returns the first error.
-flotilla::Result<void> run_db(const std::filesystem::path& data_dir, std::uint64_t seed);
+/// With `has_items`, they also write a declared table, whose indexes are built during the second time.
+flotilla::Result<void> run_db(const std::filesystem::path& data_dir, std::uint64_t seed, bool has_items);
 
 }  // namespace crash

@@ -1,7 +1,7 @@
 # Tables with a stored schema: flotilla/model.hpp.
 model_tests = {
   'model': ['tables_test.cpp', 'types_test.cpp', 'property_test.cpp', 'selections_test.cpp', 'rules_sqlite_test.cpp'],
-  'schema': ['fit_test.cpp', 'lagging_leader_test.cpp', 'steps_test.cpp', 'upgrade_test.cpp'],
+  'schema': ['fit_test.cpp', 'lagging_leader_test.cpp', 'sorted_runs_test.cpp', 'steps_test.cpp', 'upgrade_test.cpp'],
   'schema_edits': ['changes_test.cpp', 'meaning_test.cpp', 'repair_test.cpp', 'rules_test.cpp'],
 }
 foreach name, sources : model_tests

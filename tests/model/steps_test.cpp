@@ -4,6 +4,7 @@
 
 #include "model/shop.hpp"
 #include "state/rows/rows.hpp"
+#include "state/schema/pace.hpp"
 #include "state/schema/steps.hpp"
 #include "state/txn/database.hpp"
 
@@ -91,10 +92,18 @@ TEST_CASE("a piece is bounded, and is small while other commands run") {
   db.begin_step(0, {}, 1000);
   for (const auto end = db.now() + 2s; db.now() < end; db.run_for(2ms)) REQUIRE_OK(db.call(0, promote, 1));
   CHECK(db.status(0).steps.at(0).rows_done == doctest::Approx(2000).epsilon(0.25));
-  CHECK(largest() <= 25);
+  for (const auto end = db.now() + 20s; writes.size() < 20 && db.now() < end; db.run_for(20ms))
+    REQUIRE_OK(db.call(0, promote, 1));
+  CHECK(largest() <= 50);  // each row has two turns
   REQUIRE_OK(db.settle());
   db.run_for(1s);
-  CHECK(largest() == 4096);
+  CHECK(largest() > 4096);
+  state::Pace pace{.rows = 1};
+  for (std::uint64_t entry = 1; entry < 40; ++entry) {
+    pace.advance(entry, 2'000'000, entry > 20);
+    if (entry == 20) CHECK(pace.rows == 4096);
+  }
+  CHECK(pace.rows == 16'384);
 }
 
 TEST_CASE("a duplicate fails the step of a unique index, names both rows, and loses nothing") {
