@@ -292,6 +292,8 @@ class Piece {
     const bool has_read_all = step_.next.size() > key_bytes_max;
     if (has_read_all) {
       conflict = build.append_to(index, is_unique, left_, step_.rows_done);
+      const std::uint64_t waiting = std::min(build.waiting().size(), step_.rows_total);  // commands take entries too
+      step_.rows_done = std::max(step_.rows_done, 2 * step_.rows_total - waiting);
     } else {
       runs::Entries entries;
       if (read_entries(is_unique, entries)) step_.next.assign(key_bytes_max + 1, '\xff');
