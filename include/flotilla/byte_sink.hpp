@@ -15,6 +15,14 @@ namespace flotilla::detail {
 class ByteSink {
  public:
   ByteSink() noexcept {}  // `= default` could fill the buffer with zeros
+  // These leave out the rest of the buffer, which is not initialized.
+  ByteSink(const ByteSink& other) : spilled_(other.spilled_) { copy_buffer(other); }
+  ByteSink(ByteSink&& other) noexcept : spilled_(std::move(other.spilled_)) { copy_buffer(other); }
+  ByteSink& operator=(ByteSink other) noexcept {
+    spilled_.swap(other.spilled_);
+    copy_buffer(other);
+    return *this;
+  }
 
   void write(const char* from, std::size_t count) {
     if (count > buffer_bytes - used_) return spill({from, count});
@@ -34,6 +42,7 @@ class ByteSink {
  private:
   static constexpr std::size_t buffer_bytes = 1024;
   void spill(std::string_view more);
+  void copy_buffer(const ByteSink& other) noexcept;
 
   Bytes spilled_;  ///< precedes the buffer
   std::size_t used_ = 0;

@@ -61,6 +61,11 @@ void pack_number(detail::ByteSink& bytes, unsigned char first, Number value) {
   spilled_.append(reinterpret_cast<const char*>(buffer_), std::exchange(used_, 0)).append(more);
 }
 
+[[gnu::noinline]] void detail::ByteSink::copy_buffer(const ByteSink& other) noexcept {
+  used_ = other.used_;
+  std::memcpy(buffer_, other.buffer_, used_);
+}
+
 Bytes detail::ByteSink::take() {
   if (spilled_.empty()) return {reinterpret_cast<const char*>(buffer_), std::exchange(used_, 0)};
   spill({});
