@@ -51,7 +51,7 @@ def index(row: Row) -> None:
 
 def index_loaded(row: Row) -> None:
     rows = row.options.indexed
-    for name, filled in row.start(row.chosen(Program('on_index', rows))).items():
+    for name, filled in row.start(row.both(Program('on_index', rows))).items():
         alone = Work('visit', rows // (2 if name == 'buffer' else 20), 64)
         row.turns(f'{name}: updates, 64 in flight, while an index on {rows:,} rows is built at the default pace',
                   {'no build': alone, 'building': Work('visit_during_index', 0, 64)},
