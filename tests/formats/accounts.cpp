@@ -4,6 +4,7 @@
 //   wider    has large balances, and adds an index by city
 //   dropped  also drops the index by rank
 //   moved    is `wider` with another name for the table, which needs release 1.2
+//   runs     is `wider` with a log-structured index, which needs release 1.2
 //   ruled    is `wider` with a check and a total, which need release 1.2; `unruled` drops them
 #include <chrono>
 #include <cstdint>
@@ -103,6 +104,9 @@ Commands program_of(std::string_view version) {
   static constexpr auto unruled = model::table<int, Large>("accounts", widened, by_name, by_rank, by_city,
                                                            model::dropped(is_covered), model::dropped(deposits));
   if (version.ends_with("ruled")) return program_with(version == "ruled" ? ruled : unruled);
+  static constexpr auto with_runs = model::table<int, Large>(
+      "accounts", widened, by_name, by_rank, by_city, model::index("by_balance", &Large::balance).log_structured());
+  if (version == "runs") return program_with(with_runs);
 #endif
   return version == "first" ? program_with(first) : program_with(version == "dropped" ? dropped : wider);
 }

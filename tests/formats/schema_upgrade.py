@@ -310,5 +310,66 @@ class Rules(Case):
         self.check_never_diverged(member)
 
 
+class SortedRuns(Case):
+    def begin_building(self, release):
+        """Returns a member whose build of by_name has begun, and advances very slowly."""
+        member = self.add(release('first'), '--bootstrap')
+        member.wait()
+        member.run('call', 'fill', ROWS)
+        member.run('call', 'tick')
+
+        def migrate(pace):
+            attempt(member, 'migrate', '--rows-per-second', pace, '--timeout', '1ms')
+        migrate(4000)
+        wait_until('the table is recorded', lambda: member.status()['steps'][0]['kind'] == 'index')
+        migrate(2)
+        wait_until('the build runs', lambda: member.status()['steps'][0]['state'] == 'running')
+        return member
+
+    def finish(self, member):
+        member.run('timers', 'cancel', '--command', 'tick')
+        member.run('migrate')
+        tables = self.check_agreement()['tables']
+        self.assertEqual([len(tables['accounts.' + index]) for index in ('by_name', 'by_rank')], [ROWS, ROWS])
+
+    def test_a_build_of_the_old_release_completes(self):
+        member = self.begin_building(old)
+        restart(member, new('first'), Member.kill)
+        self.assertEqual(member.status()['steps'][0]['state'], 'running')
+        self.assertNotIn('flotilla:sorting', self.contents_of(member)['tables'])
+        self.finish(member)
+        member.close()
+        member.program.run('doctor', member.directory)
+
+    def test_the_old_release_opens_a_database_only_after_its_sorted_build(self):
+        member = self.begin_building(new)
+        member.close()
+        member.start(old('first'))
+        wait_until('it has refused the format', lambda: 'format 7' in member.log.read_text())
+        restart(member, new('first'), Member.kill)
+        self.finish(member)
+        restart(member, old('first'))
+        member.close()
+        member.program.run('doctor', member.directory)
+
+    def test_an_old_learner_stops_before_a_log_structured_index_and_an_old_client_goes_on(self):
+        leader, = self.cluster(new)
+        restart(leader, new('wider'))
+        leader.run('migrate')
+        learner = self.add(old('wider'), '--join', leader.address, '--learner')
+        learner.wait()
+        settle(learner)
+        restart(leader, new('runs'))
+        leader.run('migrate')
+        old('wider').run('call', '-c', leader.address, 'set_balance', 7, 70)
+        self.assertEqual(json.loads(old('wider').run('get', '-c', leader.address, 'accounts', 7))['balance'], 70)
+        wait_until('the learner says why it cannot go on', lambda: 'format 7' in learner.log.read_text())
+        self.check_never_diverged(learner)
+        restart(learner, new('runs'), Member.kill)
+        self.check_agreement()
+        learner.close()
+        learner.program.run('doctor', learner.directory)
+
+
 if __name__ == '__main__':
     unittest.main(argv=sys.argv[:1] + sys.argv[3:])
