@@ -12,6 +12,7 @@
 namespace flotilla::detail::rows {
 namespace {
 
+using encoding::has_prefix;
 using encoding::Int128;
 using Kind = Scalar::Kind;
 
@@ -133,7 +134,7 @@ std::string_view CellReader::text_of(const Field& field, const Cell& cell) {
   }
   if (auto bytes = bytes_in_cell(text)) return decoded_ = std::move(*bytes);
   if (cell.form != Cell::Form::bare) return text;
-  if (text.starts_with("\\x") && bytes_of_hex(text)) {
+  if (has_prefix(text, "\\x") && bytes_of_hex(text)) {
     doubts_.warn("hex", field.column,
                  [&] { return about("is stored as this text. If it is a bytea, name its column with --hex"); });
   } else if (text == "\\N" && may_be_postgres && !how_.has_escapes) {
@@ -211,9 +212,9 @@ void CellReader::read_named(const TypePlace& place, Field& field, const Cell& ce
 void CellReader::read_word(const TypePlace& place, Field& field, std::string_view text, ValueWriter& out) {
   const Scalar& scalar = field.scalar;
   const Kind kind = scalar.kind();
-  if (kind == Kind::none || text.empty() || text[0] == '{' || text[0] == '[' || text.starts_with("\\x"))
+  if (kind == Kind::none || text.empty() || text[0] == '{' || text[0] == '[' || has_prefix(text, "\\x"))
     return read_nested(place, field, text, out);
-  if (kind == Kind::truth || kind == Kind::uuid || text.starts_with(encoding::stored_mark))
+  if (kind == Kind::truth || kind == Kind::uuid || has_prefix(text, encoding::stored_mark))
     return or_misfit(scalar.read(text, out));
   if (kind == Kind::date || kind == Kind::time) {
     if (!is_plain_number(text, true))
@@ -241,7 +242,7 @@ void CellReader::read_nested(const TypePlace& place, const Field& field, std::st
                      : "");
   }
   std::optional<std::string> json;
-  const auto bytes = is_list && (field.is_hex || text.starts_with("\\x")) ? bytes_of_hex(text) : std::nullopt;
+  const auto bytes = is_list && (field.is_hex || has_prefix(text, "\\x")) ? bytes_of_hex(text) : std::nullopt;
   if (bytes || text.empty()) {
     std::string numbers;
     for (const char byte : bytes.value_or("")) numbers += fmt::format("{}{}", numbers.empty() ? "" : ",", byte & 0xff);

@@ -199,12 +199,13 @@ Bytes Binding::encode_whole(const TypeTree& type, std::size_t first, std::span<c
   };
   if (!columns_[first].is_field) return add({type}, first), out.take();
   const std::string_view kind = type.kind;
+  const bool is_named = kind == "named";
   std::size_t size = type.parts.size();
   while (kind == "struct" && size > 0 && is_nothing(first + size - 1)) --size;
-  kind == "named" ? out.map(size) : out.list(size);
+  is_named ? out.map(size) : out.list(size);
   const TypesAround here{type, nullptr};
   for (std::size_t at = 0; at < size; ++at) {
-    if (kind == "named") out.text(type.parts[at].field);
+    if (is_named) out.text(type.parts[at].field);
     add({type.parts[at], &here, 1}, first + at);
   }
   return out.take();

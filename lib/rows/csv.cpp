@@ -32,11 +32,13 @@ class CsvRecord {
     constexpr std::size_t cells_max = 16'384;
     cells.clear();
     if (!texts_.empty()) texts_.clear();
-    if (text_.starts_with(byte_order_mark)) at_ = byte_order_mark.size();  // files were joined
+    if (encoding::has_prefix(text_, byte_order_mark)) at_ = byte_order_mark.size();  // files were joined
     do {
       if (cells.size() == cells_max) throw Misfit("this row has more than {} cells, which is the limit", cells_max);
       skip_padding();
-      cells.push_back(dialect_.has_quotes && take('"') ? Cell{read_quoted(), Cell::Form::quoted} : Cell{read_bare()});
+      Cell& cell = cells.emplace_back();
+      if (dialect_.has_quotes && take('"')) cell.form = Cell::Form::quoted;
+      cell.text = cell.form == Cell::Form::quoted ? read_quoted() : read_bare();
     } while (take(dialect_.delimiter));
     if (!ends_cell())
       throw Misfit("text follows the closing quote of cell {}. Write a quote within quotes twice, or add --quotes no{}",
@@ -58,7 +60,14 @@ class CsvRecord {
   }
   std::string_view read_bare() {
     const std::size_t begin = at_;
-    while (!ends_cell()) at_ += dialect_.has_escapes && text_[at_] == '\\' && at_ + 1 < text_.size() ? 2 : 1;
+    const char escape = dialect_.has_escapes ? '\\' : '\n';
+    const auto is_special = [escape, delimiter = dialect_.delimiter](char letter) {
+      return letter == delimiter || letter == '\n' || letter == '\r' || letter == escape;
+    };
+    for (;; at_ = std::min(at_ + 2, text_.size())) {
+      at_ = static_cast<std::size_t>(std::find_if(text_.begin() + at_, text_.end(), is_special) - text_.begin());
+      if (ends_cell()) break;
+    }
     return dialect_.is_padded ? trimmed(text_.substr(begin, at_ - begin)) : text_.substr(begin, at_ - begin);
   }
   std::string_view read_quoted() {
@@ -291,7 +300,7 @@ class CsvReader {
 
   std::string_view record_text() const {
     const std::string_view text = trimmed(in_.rest().substr(0, size_));
-    return text.substr(text.starts_with(byte_order_mark) ? byte_order_mark.size() : 0);
+    return text.substr(encoding::has_prefix(text, byte_order_mark) ? byte_order_mark.size() : 0);
   }
 
   /// An export quotes its texts but not its header, so none of its rows is left out.

@@ -89,6 +89,7 @@ void TextInput::skip_line() {
 }
 
 void TextInput::check_text(std::size_t bytes) const {
+  if (std::all_of(rest().begin(), rest().begin() + bytes, [](signed char byte) { return byte > 0; })) return;
   if (rest().substr(0, bytes).find('\0') != std::string_view::npos)
     throw Misfit("this has a zero byte, so it is no text, or else it needs --encoding utf-16le");
   if (is_utf8(rest().substr(0, bytes))) return;

@@ -169,7 +169,8 @@ Result<void> Scalar::read_nanoseconds(Int128 nanoseconds, ValueWriter& out) cons
   if (tick_ == 0)
     return fail(Errc::invalid_argument, "must be stored:N, because its unit is no whole number of nanoseconds");
   if (is_floating_) return put_fraction(ticks_in(nanoseconds), out);
-  const Int128 ticks = nanoseconds / tick_;
+  const auto small = static_cast<std::int64_t>(nanoseconds);  // which divides faster
+  const Int128 ticks = small == nanoseconds ? small / tick_ : nanoseconds / tick_;
   if (ticks * tick_ != nanoseconds)
     return fail(Errc::invalid_argument, "is more precise than its type, which would lose a part of it");
   if (kind_ != Kind::date) return put_integer(ticks, out);

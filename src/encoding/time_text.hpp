@@ -13,9 +13,13 @@ __extension__ using Int128 = __int128;
 inline constexpr std::int64_t second_nanoseconds = 1'000'000'000;
 inline constexpr std::int64_t day_nanoseconds = 86'400 * second_nanoseconds;
 
+/// Most texts fail at their first letter, which spares a call of memcmp().
+[[gnu::always_inline]] inline bool has_prefix(std::string_view text, std::string_view prefix) {
+  return prefix.empty() || (!text.empty() && text[0] == prefix[0] && (prefix.size() == 1 || text.starts_with(prefix)));
+}
 /// Both remove what they find from the front of the text.
-inline bool take_prefix(std::string_view& text, std::string_view prefix) {
-  return text.starts_with(prefix) && (text.remove_prefix(prefix.size()), true);
+[[gnu::always_inline]] inline bool take_prefix(std::string_view& text, std::string_view prefix) {
+  return has_prefix(text, prefix) && (text.remove_prefix(prefix.size()), true);
 }
 inline std::string_view take_digits(std::string_view& text) {
   std::size_t count = 0;

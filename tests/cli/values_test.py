@@ -69,6 +69,14 @@ class Values(RowsCase):
         self.assertEqual(row['key']['format'], 'uuid')
         self.assertEqual(row['value']['properties']['state']['enum'], ['open', 'paid', 'shipped'])
 
+    def test_a_consumer_gets_the_text_of_a_decimal_also_from_the_archive(self):
+        member = self.start('archived', '--set', f'journal_dir={self.files}/archive', version='values')
+        self.output('consumer', 'create', 'c')
+        self.restart(member, member.program)
+        self.call(member, 'bill', BILL)
+        self.restart(member, member.program)
+        self.assertEqual(self.get('/consumers/c/events')['events'][0]['value']['total'], '12.50')
+
     def test_python_sends_its_own_types(self):
         from flotilla.remote import Client
         client = self.enterContext(Client(self.to.address, readable=True))

@@ -70,7 +70,7 @@ Result<void> RowLoader::find_position(const ImportTarget& first) {
 
 Result<ImportTarget> RowLoader::find_target(const detail::rows::Row& row) {
   auto target = ImportTarget::of(client_, kinds_, row.table, row.has_duplicates);
-  if (!target || !target->has_sequences() || manner_.only_checks) return target;
+  if (!target || target->command != detail::sequences_import || manner_.only_checks) return target;
   // No import has this position, so the call changes nothing.
   if (!client_.command(target->command, {"-", "-", "-", row.table, "replace"}).get()) target->command = "batch";
   return target;

@@ -46,7 +46,9 @@ Result<ImportTarget> ImportTarget::of(Client& client, const TableKinds& kinds, c
                             in_quotes(table), command, provider));
   };
   // No list shows this command, so the loader finds out whether it may use it.
-  if (table == state::sequences_table) return ImportTarget{table, std::string(detail::sequences_import)};
+  const bool is_old_member = !functions || functions->entry_bytes_max == 0;
+  if (table == state::sequences_table && !is_old_member)
+    return ImportTarget{table, std::string(detail::sequences_import)};
   if (table.size() > table_name_bytes_max)
     return fail(Errc::invalid_argument, fmt::format("the name of the table has {} bytes, and the limit is {}",
                                                     table.size(), table_name_bytes_max));
