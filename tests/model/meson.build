@@ -1,11 +1,12 @@
 # Tables with a stored schema: flotilla/model.hpp.
 model_tests = {
-  'model': ['tables_test.cpp', 'types_test.cpp', 'property_test.cpp', 'selections_test.cpp', 'rules_sqlite_test.cpp'],
+  'model': ['tables_test.cpp', 'types_test.cpp', 'property_test.cpp', 'selections_test.cpp',
+    sqlite_dep.found() ? 'rules_sqlite_test.cpp' : []],
   'schema': ['fit_test.cpp', 'lagging_leader_test.cpp', 'sorted_runs_test.cpp', 'steps_test.cpp', 'upgrade_test.cpp'],
   'schema_edits': ['changes_test.cpp', 'meaning_test.cpp', 'repair_test.cpp', 'rules_test.cpp'],
 }
 foreach name, sources : model_tests
-  test(name, executable('test_' + name, sources, dependencies: [flotilla_testing_dep, member_dep, test_dep, dependency('sqlite3')]),
+  test(name, executable('test_' + name, sources, dependencies: [flotilla_testing_dep, member_dep, test_dep, sqlite_dep]),
     suite: 'unit', timeout: 120)
 endforeach
 sql_tests = files('../lib/sql/columns_test.cpp', '../lib/sql/differential_test.cpp', '../lib/sql/safety_test.cpp')
