@@ -221,8 +221,13 @@ void measure_memory(const ReadTxn& txn) {
       for (; !stop.stop_requested(); std::this_thread::sleep_for(std::chrono::milliseconds(2)))
         peak = std::max(peak.load(), private_mebibytes());
     });
-    round_of(work, customers(txn).size(), selecting_in(txn));
-    fmt::print("| {} | {:.1f} |\n", work.name, peak - before);
+    std::string refusal;
+    try {
+      round_of(work, customers(txn).size(), selecting_in(txn));
+    } catch (const std::runtime_error& thrown) {
+      refusal = fmt::format(" ({})", thrown.what());
+    }
+    fmt::print("| {} | {:.1f}{} |\n", work.name, peak - before, refusal);
   }
 }
 

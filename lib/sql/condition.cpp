@@ -1,7 +1,6 @@
 #include "sql/condition.hpp"
 
 #include <algorithm>
-#include <memory>
 #include <new>
 
 #include <fmt/format.h>
@@ -49,9 +48,8 @@ Datum datum_for(const Column& column, sqlite3_value* value) {
   const Datum given = datum_of(value);
   if (given.type != Datum::Type::text || !column.is_number() || column.kind == Column::Kind::u64) return given;
   if (column.place_of(given)) return given;  // a decimal with all its digits
-  const std::unique_ptr<sqlite3_value, void (*)(sqlite3_value*)> copy(sqlite3_value_dup(value), sqlite3_value_free);
-  if (!copy) throw std::bad_alloc();
-  return sqlite3_value_numeric_type(copy.get()) == SQLITE_TEXT ? given : datum_of(copy.get());
+  sqlite3_value_numeric_type(value);         // in place, because SQLite 3.53 crashes on a copy
+  return datum_of(value);
 }
 
 bool Condition::narrow(sqlite3_value* value, Wanted& wanted) const {

@@ -69,6 +69,14 @@ bool is_outgrown(const ReadTxn& txn, const Prepared& prepared) {
          });
 }
 
+void check_first_values(const ReadTxn& txn, const Prepared& prepared, std::span<const Value> parameters) {
+  for (const auto& [relation, size] : prepared.sizes) {
+    if (relation->kind != Relation::Kind::plain) continue;
+    if (Cursor row = txn.table(relation->table).cursor(); row.first())
+      prepared.wording.check_fields(row.value(), parameters);
+  }
+}
+
 /// A connection with its prepared statements. Thread: one at a time.
 class Engine {
  public:
@@ -100,9 +108,12 @@ class Engine {
     // This closes the cursors before their transaction ends.
     const std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)> running(prepared.statement.get(), sqlite3_reset);
     const int count = sqlite3_bind_parameter_count(running.get());
-    if (count != std::ssize(request.parameters))
+    if (count != std::ssize(request.parameters) &&
+        !(request.parameters.empty() && sqlite3_stmt_isexplain(running.get()) != 0))
       refuse(fmt::format("the statement has {} parameters, but the call gives {}", count, request.parameters.size()));
-    for (int at = 0; at < count; ++at) require_ok(bind_value(running.get(), at + 1, request.parameters[at]));
+    for (int at = 0; at < std::ssize(request.parameters); ++at)
+      require_ok(bind_value(running.get(), at + 1, request.parameters[at]));
+    if (prepared.wording.compares_fields()) check_first_values(run.txn, prepared, request.parameters);
     receiver.begin(prepared);
     for (int code = 0; (code = sqlite3_step(running.get())) != SQLITE_DONE && !run.budget.has_failed();) {
       if (code == SQLITE_ERROR || code == SQLITE_MISMATCH) refuse(sqlite3_errmsg(connection_.get()));
@@ -120,7 +131,10 @@ class Engine {
       if (!is_outgrown(session_.run->txn, *known->second)) return *known->second;
       kept_.erase(known);
     }
-    unkept_ = std::make_unique<Prepared>();
+    if (text.size() > statement_bytes_max) refuse("a statement has at most 64 KiB. Pass long values as parameters");
+    if (text.find('\0') != std::string_view::npos)
+      refuse("a statement has no zero byte. Pass such values as parameters");
+    unkept_ = std::make_unique<Prepared>(text);
     prepare(text, *unkept_);
     const std::size_t bytes = sqlite3_stmt_status(unkept_->statement.get(), SQLITE_STMTSTATUS_MEMUSED, 0) +
                               unkept_->plans.size() * sizeof(Plan);
@@ -130,9 +144,6 @@ class Engine {
   }
 
   void prepare(std::string_view given, Prepared& prepared) {
-    if (given.size() > statement_bytes_max) refuse("a statement has at most 64 KiB. Pass long values as parameters");
-    if (given.find('\0') != std::string_view::npos)
-      refuse("a statement has no zero byte. Pass such values as parameters");
     session_.prepared = &prepared;
     const std::string text(given);
     const char* rest = text.c_str();
@@ -168,7 +179,9 @@ class Engine {
       if (!allowed) session_.run->budget.fail_with(allowed.error());
       words += R"(. SELECT * FROM flotilla_tables lists them. A name with a dot or a colon needs "double quotes")";
     } else if (words.starts_with("no such column: ")) {
-      words += ". The table flotilla_columns lists them. A text needs 'single quotes'";
+      words +=
+          ". The table flotilla_columns lists them. A text needs 'single quotes', and a field of the JSON in a plain "
+          "table is value->>'NAME'";
     } else if (words.ends_with("may not be modified") || words.ends_with("may not be altered")) {
       words = only_reads;
     }

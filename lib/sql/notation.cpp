@@ -1,5 +1,7 @@
 #include "sql/notation.hpp"
 
+#include <array>
+
 #include <fmt/format.h>
 
 #include "flotilla/model/declaration.hpp"
@@ -8,6 +10,17 @@
 
 namespace flotilla::sql {
 namespace {
+
+constexpr std::string_view date_shape = "0000-00-00";
+
+constexpr std::array<char, 256> shapes_with(std::string_view digits) {
+  std::array<char, 256> shapes{};
+  for (std::size_t byte = 0; byte < shapes.size(); ++byte) shapes[byte] = static_cast<char>(byte);
+  for (const char digit : digits) shapes[static_cast<unsigned char>(digit)] = '0';
+  return shapes;
+}
+constexpr auto decimal_shapes = shapes_with("0123456789");
+constexpr auto hex_shapes = shapes_with("0123456789abcdef");
 
 int order_of(const auto& left, const auto& right) {
   return left < right ? -1 : right < left ? 1 : 0;
@@ -19,6 +32,23 @@ Notation::Notation(Column::Kind kind, TypeTree type) : kind_(kind), type_(std::m
   std::uint64_t hash = detail::hash_of_name(type_.kind + type_.number);
   for (const auto& [number, name] : type_.names) hash = detail::hash_of_name(name, hash + number);
   name_ = fmt::format("type_{:x}", hash);
+  if (kind == Column::Kind::uuid) shape_ = model::Uuid().text();
+  if (kind == Column::Kind::time) write(0, shape_);
+  if (kind == Column::Kind::time || kind == Column::Kind::date) shape_.replace(0, date_shape.size(), date_shape);
+}
+
+bool Notation::is_plain(std::string_view text) const {
+  if (text.size() != shape_.size() || text.empty()) return false;
+  const auto& shapes = kind_ == Column::Kind::uuid ? hex_shapes : decimal_shapes;
+  int differs = 0;
+  for (std::size_t at = 0; at < text.size(); ++at) differs |= shapes[static_cast<unsigned char>(text[at])] ^ shape_[at];
+  const auto is_within = [text](std::size_t at, int least, int most) {
+    const int number = at < text.size() ? 10 * (text[at] - '0') + text[at + 1] - '0' : least;
+    return number >= least && number <= most;
+  };
+  if (differs != 0 || kind_ == Column::Kind::uuid) return differs == 0;
+  return is_within(5, 1, 12) && is_within(8, 1, is_within(5, 2, 2) ? 28 : 30) && is_within(11, 0, 23) &&
+         is_within(14, 0, 59) && is_within(17, 0, 59);
 }
 
 std::string Notation::form() const {
@@ -63,7 +93,8 @@ bool Notation::read_bytes(std::string_view text, std::string& bytes) const {
 }
 
 int Notation::compare(std::string_view left, std::string_view right) const {
-  if (left == right) return 0;
+  // A sort compares each text many times, so this avoids reading the usual ones.
+  if (const int order = left.compare(right); order == 0 || (is_plain(left) && is_plain(right))) return order;
   if (kind_ == Column::Kind::folded) return detail::fold_case(left).compare(detail::fold_case(right));
   const auto both = [&](const auto& read) {
     const auto first = read(left);

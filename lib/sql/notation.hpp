@@ -37,10 +37,14 @@ class Notation {
   int compare(std::string_view left, std::string_view right) const;
 
  private:
+  /// Whether it is valid and in our own spelling, in which texts are sorted as their values are. It may miss some.
+  bool is_plain(std::string_view text) const;
+
   const Column::Kind kind_;
   const TypeTree type_;
   const encoding::Scalar scalar_;
   std::string name_;
+  std::string shape_;  ///< such a text with 0 for each digit; empty if there is none
 };
 
 }  // namespace flotilla::sql

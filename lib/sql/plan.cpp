@@ -178,8 +178,11 @@ std::string Plan::text() const {
   return is_ordered || path->index != nullptr ? "scan in the order of " + way : "scan";
 }
 
-Plan choose_plan(const ReadTxn& txn, const Relation& relation, Statistics& statistics, sqlite3_index_info& info) {
-  const std::vector<Offered> offered = offered_conditions(relation, info);
+Plan choose_plan(const ReadTxn& txn, const Relation& relation, Statistics& statistics, bool trusts_lists,
+                 sqlite3_index_info& info) {
+  std::vector<Offered> offered = offered_conditions(relation, info);
+  if (!trusts_lists)
+    std::erase_if(offered, [](const Offered& one) { return one.is_list && !one.condition.column->is_number(); });
   Offer best;
   for (const Path& path : relation.paths) {
     std::optional<Offer> offer = offer_of(relation, path, offered, info);

@@ -43,6 +43,7 @@ struct Plan {
 };
 
 /// Also fills in the answers for SQLite. Throws if a literal can only be a mistake.
-Plan choose_plan(const ReadTxn& txn, const Relation& relation, Statistics& statistics, sqlite3_index_info& info);
+Plan choose_plan(const ReadTxn& txn, const Relation& relation, Statistics& statistics, bool trusts_lists,
+                 sqlite3_index_info& info);
 
 }  // namespace flotilla::sql

@@ -67,7 +67,6 @@ Relation rows_of(const ReadTxn& txn, const detail::TableDeclaration& table) {
   const detail::OpenTable open = relation.open(txn);
   relation.pairs = relation.table = open.name();
   relation.has_old_keys = open.is_origin() && table.was->new_key;
-  relation.may_be_dropped = table.is_dropped && detail::Reading::may_be_dropped(txn, table.name);
   const TypeTree row = parsed(table.formats.back().row_meaning);
   add_key_and_row(relation, parsed(table.key_meaning), row, open.is_recorded() || relation.has_old_keys);
   for (const detail::FormatDeclaration& format : table.formats) {
@@ -191,10 +190,7 @@ detail::OpenTable Relation::open(const ReadTxn& txn) const {
   return {txn.table(declared->name), {declared->name, 0, nullptr, nullptr, was}};
 }
 
-std::string_view Relation::newest(std::string_view stored, Bytes& storage) const {
-  if (tags.empty()) return stored;
-  const std::uint32_t tag = detail::take_tag(stored);
-  if (tag == tags.back()) return stored;
+std::string_view Relation::converted(std::uint32_t tag, std::string_view stored, Bytes& storage) const {
   std::size_t format = std::ranges::find(tags, tag) - tags.begin();
   if (format == tags.size()) throw std::runtime_error("it is stored in a layout that this program does not declare");
   while (++format < tags.size()) stored = storage = declared->formats[format].convert(stored);

@@ -40,7 +40,12 @@ struct Relation {
   /// Requires: `declared` is set.
   detail::OpenTable open(const ReadTxn& txn) const;
   /// Returns a stored row in the newest layout, without its tag.
-  std::string_view newest(std::string_view stored, Bytes& storage) const;
+  std::string_view newest(std::string_view stored, Bytes& storage) const {
+    if (tags.empty()) return stored;
+    const std::uint32_t tag = detail::take_tag(stored);
+    return tag == tags.back() ? stored : converted(tag, stored, storage);
+  }
+  std::string_view converted(std::uint32_t tag, std::string_view stored, Bytes& storage) const;
 
   Kind kind = Kind::plain;
   std::string table = {};  ///< has the rows; during a move, the old one

@@ -10,6 +10,7 @@
 
 #include "sql/catalogue.hpp"
 #include "sql/scan.hpp"
+#include "sql/wording.hpp"
 
 struct sqlite3;
 struct sqlite3_stmt;
@@ -17,6 +18,9 @@ struct sqlite3_stmt;
 namespace flotilla::sql {
 
 struct Prepared {
+  explicit Prepared(std::string_view text) : wording(text) {}
+
+  const Wording wording;
   std::deque<Plan> plans;                          ///< all that SQLite has asked for
   std::map<const Relation*, std::uint64_t> sizes;  ///< for which they were made
   int scale = -1;                                  ///< the largest of theirs

@@ -103,7 +103,8 @@ int plan_scan(sqlite3_vtab* given, sqlite3_index_info* info) {
     Prepared& prepared = *table.session.prepared;
     run.budget.check();
     prepared.sizes[&table.relation] = table.statistics.refresh(run.txn);
-    const Plan& plan = prepared.plans.emplace_back(choose_plan(run.txn, table.relation, table.statistics, *info));
+    const Plan& plan = prepared.plans.emplace_back(
+        choose_plan(run.txn, table.relation, table.statistics, !prepared.wording.may_lose_collation(), *info));
     run.budget.charge(2 * (sizeof plan + plan.sources.size() + plan.conditions.size() * sizeof(Condition)));
     prepared.scale = std::max(prepared.scale, plan.scale);
     info->idxNum = static_cast<int>(prepared.plans.size() - 1);

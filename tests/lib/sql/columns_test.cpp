@@ -32,6 +32,7 @@ TEST_CASE_FIXTURE(Shop, "sql: values are read and compared as people write them"
   check_rows(txn,
              {{"state = 'cancelled'", "[3]"},
               {"state = 2", "[3]"},
+              {"seller = 'BOB' COLLATE NOCASE OR seller = 'KIM' COLLATE NOCASE", "[4]"},
               {"state_number = key - 1", "[2],[3]"},
               {"state <> 'payed' COLLATE BINARY AND key = 1", "[1]"},
               {"strftime('%m', day) = '11'", "[1]"},
@@ -55,6 +56,7 @@ TEST_CASE_FIXTURE(Shop, "sql: a comparison that could only find nothing is refus
                  {"day = '01.12.2026'", "'2026-12-18'"},
                  {"day IN (20261201, 20261202)", "'2026-12-18'"},
                  {"day < '2026-02-30'", "'2026-12-18'"},
+                 {"key = 2 AND day IN ('2026-13-01', '2026-12-01')", "'2026-12-18'"},
                  {"payment = 'ab'", "a UUID"},
                  {"total > '1,50'", "a number"},
                  {"key <> '3rd'", "CAST"},
@@ -78,7 +80,7 @@ TEST_CASE_FIXTURE(Shop, "sql: a decimal with more digits than a double has is ne
 }
 
 TEST_CASE_FIXTURE(Shop, "sql: keys and indexes serve conditions and orders") {
-  CHECK(plans(txn, "SELECT * FROM orders WHERE key > 2", "search by key (key in a range)"));
+  CHECK(plans(txn, "SELECT * FROM orders WHERE key > ?", "search by key (key in a range)"));
   const std::string newest = "SELECT * FROM orders WHERE seller = 'ann' AND day < '2027-01-01' ORDER BY day DESC";
   CHECK(plans(txn, newest, "search by index by_seller (seller = ?, day in a range)"));
   CHECK(!plans(txn, newest, "TEMP B-TREE"));
@@ -103,6 +105,21 @@ TEST_CASE_FIXTURE(Shop, "sql: tables and columns are listed, and names that diff
        {"SELECT name, in_key, hidden FROM flotilla_columns WHERE table_name = 'orders.sales'",
         "['state',1,0],['count',0,0],['sum_total',0,0],['state_number',1,1],['sum_total_units',0,1]"}});
   CHECK_SAYS(sql::run(txn, "SELECT * FROM [t#2]"), "no such table");  // the older transaction
+}
+
+TEST_CASE("sql: the strings of an imported CSV file are not compared with numbers") {
+  Workbench bench;
+  REQUIRE_OK(bench.run([](WriteTxn& txn) { txn.table("t").put("k", R"({"age":"9","size":9})"); }));
+  const std::string start = "SELECT count(*) FROM t WHERE ";
+  const std::string remedy = "CAST(value->>'age' AS NUMERIC)";
+  for (const char* wrong :
+       {"value->>'age' > 30", "1 AND (t.VALUE ->> '$.age') /* */ NOT IN (-1.5)", "json_extract(value, '$.age') = 9"})
+    CHECK_SAYS(sql::run(bench.read(), start + wrong), remedy);
+  CHECK_SAYS(sql::run(bench.read(), start + "key = ? AND value->>'age' = ?", {"k", 9}), remedy);
+  CHECK(ask(bench.read(), start + "? AND value->>'age' = ?", {1, "9"}) == "[1]");
+  for (const std::string& right : {remedy + " < 30", "value->>'size' < 30"s, "2 * value->>'age' < 30"s,
+                                   "length(value->>'age') = 1"s, "1 -- or value->>'age' > 30"s})
+    CHECK(ask(bench.read(), start + right) == "[1]");
 }
 
 constexpr auto lines = model::table<std::pair<int, int>, int>("lines");
