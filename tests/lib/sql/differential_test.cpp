@@ -238,6 +238,11 @@ const std::map<Family, Texts> literals_of{
      {"'ff000000-0000-0000-0000-000000000000'", "'10000000-0000-0000-0000-000000000000'",
       "{'AB000000000000000000000000000000'#'ab000000-0000-0000-0000-000000000000'}"}}};
 
+/// A short run would miss these.
+const Texts rare_statements{"SELECT {#+}n FROM pairs WHERE t = CAST(7 AS INTEGER) ORDER BY 1",
+                            "SELECT {#+}r FROM texts WHERE t = CAST(7 AS INTEGER) ORDER BY 1 DESC",
+                            "SELECT key FROM texts WHERE key < char(0)"};
+
 class Statements {
   using enum Family;
   struct Column {
@@ -255,6 +260,7 @@ class Statements {
 
   std::string next() {
     may_be_refused = false;
+    if (made_ < rare_statements.size()) return rare_statements[made_++];
     const From x = from("x");
     const From y = from("y");
     const Column one = dice_.of(x.columns);
@@ -363,6 +369,7 @@ class Statements {
   }
 
   Dice dice_;
+  std::size_t made_ = 0;
 };
 
 std::string spelled(std::string text, bool is_ours) {

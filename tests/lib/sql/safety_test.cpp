@@ -186,6 +186,9 @@ TEST_CASE("sql: memory is limited") {
   CHECK_SAYS(run("SELECT * FROM t"), "limit of 1 MiB");
   CHECK_SAYS(run("SELECT count(*) FROM t a JOIN t b USING (value) WHERE a.key GLOB '999*'"), "declare an index");
   CHECK(shown(run("SELECT count(*) FROM t a JOIN t b USING (key)")) == "[30000]");
+  // These two end before their first check.
+  CHECK_SAYS(sql::run(txn, "SELECT ?", {sql::Blob{Bytes(2 << 20, 'x')}}, {.memory_bytes = 1 << 20}), "limit of 1 MiB");
+  if (!is_shared) CHECK_SAYS(run("SELECT 1 WHERE length(randomblob(2000000)) = 0"), "limit of 1 MiB");
   // It doubles its expression 16 times while it is prepared.
   std::string nested = "SELECT key AS x FROM t WHERE key = '1'";
   for (int level = 0; level < 4; ++level)
