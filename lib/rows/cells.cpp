@@ -99,14 +99,15 @@ bool CellReader::is_null_word(const Field& field, std::string_view word) {
   return word.empty() || word == "\\N";
 }
 
-bool CellReader::is_nothing(const Field& field, const Cell& cell) {
+bool CellReader::is_nothing(Field& field, const Cell& cell) {
   if (!field.scalar.is_optional()) return false;
   if (cell.form == Cell::Form::json) return cell.text == "null";
   if (cell.form == Cell::Form::null) return true;
   if (field.scalar.kind() != Kind::text) return is_null_word(field, cell.text);
   if (!how_.nulls.empty() || !cell.text.empty()) return false;
-  if (cell.form == Cell::Form::quoted && has_bare_cells && !how_.format) {
-    doubts_.raise("quotes", field.column, [&] {
+  (cell.form == Cell::Form::quoted ? field.has_quoted_blank : field.has_bare_blank) = true;
+  if (field.has_quoted_blank && has_bare_cells && !how_.format) {
+    doubts_.raise(field.has_bare_blank, "quotes", field.column, [&] {
       return fmt::format(
           R"("" in the column {} counts as no value, which --format exact-csv confirms. For an empty text, as databases mean it, add --format plain-csv)",
           field.column);
@@ -138,7 +139,7 @@ std::string_view CellReader::text_of(const Field& field, const Cell& cell) {
     doubts_.warn("hex", field.column,
                  [&] { return about("is stored as this text. If it is a bytea, name its column with --hex"); });
   } else if (text == "\\N" && may_be_postgres && !how_.has_escapes) {
-    doubts_.raise("null", field.column, [&] {
+    doubts_.raise(true, "null", field.column, [&] {
       return about(
           "counts as this text, which --escapes no confirms. If it is PostgreSQL's NULL, add --format postgres");
     });
@@ -301,14 +302,14 @@ void CellReader::check_time_number(const Field& field, std::string_view digits) 
                                   : scalar.kind() == Kind::time && !encoding::date_of_time(number * scalar.tick()))
     throw Misfit("is no date or time in the unit of its type. {}", advice);
   if (scalar.kind() == Kind::date || number == 0) return;
-  if (scalar.kind() == Kind::time && number / 100'000'000 != 0 &&
-      number * scalar.tick() / encoding::day_nanoseconds / 365 == 0)
+  const bool is_near_1970 = scalar.kind() == Kind::time && number / 100'000'000 != 0 &&
+                            number * scalar.tick() / encoding::day_nanoseconds / 365 == 0;
+  if (is_near_1970 && doubts_.is_from_tool)
     throw Misfit("would be a time around 1970 in the unit of its type. {}", advice);
-  if (scalar.tick() == 1'000'000) return;
-  if (doubts_.is_from_tool) throw Misfit("has no unit. {}", advice);
+  if (scalar.tick() == 1'000'000 && !is_near_1970) return;
   doubts_.warn("unit", field.column, [&] {
-    return fmt::format("the numbers in the column {} count units of {} s, as their type does. {}", field.column,
-                       scalar.type().number, advice);
+    return fmt::format("the numbers in the column {} count units of {} s, as their type does{}. {}", field.column,
+                       scalar.type().number, is_near_1970 ? ", which gives times around 1970" : "", advice);
   });
 }
 

@@ -40,6 +40,8 @@ class CellReader {
     std::optional<unsigned> unit = {};  ///< a number counts 10^unit nanoseconds
     bool has_stored_units = false;
     bool is_hex = false;
+    bool has_bare_blank = false;
+    bool has_quoted_blank = false;
   };
 
   /// With `expects_point`, 1.234 is a fraction unless its column has shown otherwise.
@@ -48,7 +50,7 @@ class CellReader {
   /// Valid for as long as this reader is.
   Field& field_of(const TypeTree& type, std::string_view column);
   /// Whether the cell stands for an empty optional.
-  bool is_nothing(const Field& field, const Cell& cell);
+  bool is_nothing(Field& field, const Cell& cell);
   /// Requires: it does not.
   void read(const TypePlace& place, Field& field, const Cell& cell, ValueWriter& out);
   /// Returns the bytes of a text, which are valid until the next call.

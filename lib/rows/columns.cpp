@@ -90,9 +90,6 @@ std::size_t Binding::find_key(std::size_t part) const {
   if (part < how_.key_columns.size()) return find(how_.key_columns[part]);
   const Column& column = columns_[part];
   std::size_t position = find(column.name);
-  // If the row has a field `key`, that column belongs to it.
-  if (position == absent && !column.is_field && std::ranges::count(columns_, "id", &Column::name) == 0)
-    position = find("id");
   if (position == absent) position = find(column.is_field ? column.type->field : "key");
   return position == absent && !column.is_field ? find("id") : position;
 }

@@ -145,10 +145,11 @@ class CsvReader {
     Binding binding(how_, table_, read_header());
     check_header(binding);
     if (how_.columns.empty()) in_.consume(size_);
-    doubts_.is_from_tool = !how_.columns.empty() && !how_.format;  // those programs write no header by default
+    // Those programs write no header by default, and no byte order mark.
+    doubts_.is_from_tool = !how_.columns.empty() && !how_.format && !in_.had_byte_order_mark();
+    may_have_escapes_ = dialect_.delimiter == '\t' && has_only_escapes(in_.rest());
     CellReader reader(how_, doubts_, dialect_.delimiter == ',');
-    reader.may_be_postgres =
-        dialect_.delimiter == '\t' && !how_.columns.empty() && !how_.format && how_.has_escapes != false;
+    reader.may_be_postgres = may_have_escapes_ && doubts_.is_from_tool && how_.has_escapes != false;
     for (std::uint64_t count = 0; skip_comments(), next(); in_.consume(size_)) {
       if (is_no_row()) continue;
       check_width(binding);
@@ -184,7 +185,10 @@ class CsvReader {
 
   /// Spreadsheets put quotes around the cells between tabs or bars, but databases do not.
   void check_quotes() {
-    for (const auto& [text, form] : cells_) {
+    has_bare_text_.resize(cells_.size());
+    for (std::size_t at = 0; at < cells_.size(); ++at) {
+      const auto& [text, form] = cells_[at];
+      if (form == Cell::Form::bare && !text.empty()) has_bare_text_[at] = true;
       if (form != Cell::Form::quoted) continue;
       const bool has_delimiter = text.find(dialect_.delimiter) != text.npos;
       if (has_delimiter && text.find_first_of("\r\n") != text.npos)
@@ -197,7 +201,7 @@ class CsvReader {
             dialect_.delimiter == '\t' ? tools_with_escapes : "");
       };
       const bool needs_them = has_delimiter || text.find_first_of("\"\r\n") != text.npos;
-      needs_them ? doubts_.warn("enclosed", {}, sentence) : doubts_.raise("enclosed", {}, sentence);
+      doubts_.raise(!needs_them && has_bare_text_[at], "enclosed", {}, sentence);
     }
   }
 
@@ -208,7 +212,7 @@ class CsvReader {
     } else if (dialect_.has_escapes) {
       if (cell.text.find('\\') != std::string_view::npos) cell.text = texts_.emplace_back(without_escapes(cell.text));
     } else if (dialect_.delimiter == '\t' && is_bare && !how_.has_escapes && looks_escaped(cell.text)) {
-      doubts_.raise("escapes", {}, [&] {
+      doubts_.raise(may_have_escapes_, "escapes", {}, [&] {
         return fmt::format(
             "the backslashes in {} count as text, which --escapes no confirms. For PostgreSQL's COPY, add --format "
             "postgres; for jq's @tsv, add --escapes yes",
@@ -368,6 +372,8 @@ class CsvReader {
   Doubts doubts_;
   std::vector<TypeTree> plain_types_;  ///< for each column of a plain table
   std::size_t width_ = 0;
+  std::vector<bool> has_bare_text_;  ///< for each column
+  bool may_have_escapes_ = false;
   std::string header_text_;
   bool has_met_apostrophe_ = false;
   // Of the record with which the rest of the input begins:

@@ -22,9 +22,9 @@ class Doubts {
     key_.assign(topic).append(column);
     if (said_.insert(key_).second) how_.remark(fmt::format("Warning about line {}: {}.", in_.line(), sentence()));
   }
-  /// For what another program means differently.
-  void raise(std::string_view topic, std::string_view column, const auto& sentence) {
-    if (is_from_tool) throw Misfit("{}", sentence());
+  /// For what another program means differently. It refuses only if the default is very unlikely to be right.
+  void raise(bool is_evident, std::string_view topic, std::string_view column, const auto& sentence) {
+    if (is_from_tool && is_evident) throw Misfit("{}", sentence());
     warn(topic, column, sentence);
   }
 

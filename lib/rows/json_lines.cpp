@@ -163,8 +163,8 @@ class JsonReader {
       return field.value.starts_with('{') ? JsonView(field.value)[0].raw() : "null";
     };
     const std::string_view label = fields_.size() < 2 ? "null" : label_of(fields_[0]);
-    const bool is_label =
-        label.find_first_of("-0123456789") == 1 || (table_ == nullptr && label != "null" && label != R"("base64")");
+    const bool is_label = label.find_first_of("-0123456789") == 1 ||
+                          (table_ == nullptr && raw_field("key").empty() && label != "null" && label != R"("base64")");
     if (is_label && !is_in_array_ && std::ranges::count(fields_, label, label_of) == std::ssize(fields_))
       throw Misfit(
           R"(this object holds columns, not a row. In pandas, use to_json(orient="records"). If it is a row, put it into an array)");
@@ -222,10 +222,12 @@ class JsonReader {
       return binding_->encode(count_, cells, cells_, row);
     }
     const auto position = has_whole_rows_ == true ? std::nullopt : binding_->value_position();
-    if (!position && has_whole_rows_ == false)
-      throw Misfit(
-          "this row would be stored as an object, and the earlier ones as their field `value`. Add --whole-rows, or "
-          "--value-column value");
+    if (!position && has_whole_rows_ == false) {
+      doubts_.warn("shape", {}, [] {
+        return "from here on, rows are stored as objects, and before as their field `value`. For one shape, add "
+               "--whole-rows or --value-column value";
+      });
+    }
     has_whole_rows_ = !position;
     std::string record = "{";
     for (std::size_t at = 0; !position && at < fields_.size(); ++at) {
@@ -242,7 +244,7 @@ class JsonReader {
   CellReader cells_;
   const model::RecordedTable* const table_;
   std::vector<std::string> unseen_;     ///< the ignored columns that no row has had
-  std::optional<bool> has_whole_rows_;  ///< the first row of a plain table decides
+  std::optional<bool> has_whole_rows_;  ///< of a plain table; once true, it stays so
   std::uint64_t count_ = 0;
   bool is_in_array_ = false;
   std::vector<std::string> names_;

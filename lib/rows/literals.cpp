@@ -90,6 +90,14 @@ bool looks_escaped(std::string_view text) {
   return at == text.npos;
 }
 
+bool has_only_escapes(std::string_view beginning) {
+  for (std::size_t at = 0; (at = beginning.find('\\', at)) != beginning.npos && at + 1 < beginning.size(); at += 2) {
+    const char letter = beginning[at + 1];
+    if (escape_letters.find(letter) == beginning.npos && letter != 'N' && letter != '.') return false;
+  }
+  return true;
+}
+
 std::string without_escapes(std::string_view text) {
   std::string bytes;
   while (!text.empty()) {

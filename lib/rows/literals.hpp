@@ -9,6 +9,8 @@ namespace flotilla::detail::rows {
 
 /// Whether the text has backslashes, and each begins an escape that PostgreSQL's COPY or jq's @tsv writes.
 bool looks_escaped(std::string_view text);
+/// Whether one of them may have written a file that begins so.
+bool has_only_escapes(std::string_view beginning);
 std::string without_escapes(std::string_view text);
 /// Decodes a bytea such as \x00ff, or the same without its first two letters.
 std::optional<std::string> bytes_of_hex(std::string_view text);

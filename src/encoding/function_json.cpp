@@ -55,13 +55,18 @@ bool takes_text_keys(const std::vector<SharedType>& types, std::string_view shap
   return with_integers == shape;
 }
 
-/// Whether a member would check less of such a value than its reader has.
-bool has_unchecked_meaning(const encoding::Scalar& scalar) {
-  using Kind = encoding::Scalar::Kind;
-  const Kind kind = scalar.kind();
-  return kind == Kind::fraction
-             ? scalar.bits() == 32
-             : kind != Kind::none && kind != Kind::text && kind != Kind::truth && kind != Kind::integer;
+/// Whether a word that does not fit may be meant for another version of the command. Otherwise, only its value is wrong, which
+/// a member might not notice.
+bool may_have_other_type(const detail::TypeTree& type, std::string_view word) {
+  if (type.kind == "struct" && word.starts_with('{')) return false;
+  const auto has_meaning = [](const encoding::Scalar& scalar) {
+    using Kind = encoding::Scalar::Kind;
+    const Kind kind = scalar.kind();
+    return kind != Kind::none && kind != Kind::text && kind != Kind::truth && kind != Kind::integer;
+  };
+  const encoding::Scalar whole(type);
+  if (has_meaning(whole) && !whole.is_floating()) return false;
+  return !encoding::has_scalar(type, has_meaning) || !detail::json_of_value(type, typed_argument(word));
 }
 
 Result<std::string> result_in_style(const model::Function& function, const Bytes& result, detail::JsonStyle style) {
@@ -130,8 +135,7 @@ Result<std::vector<Bytes>> encoding::arguments_from_plain_words(const CommandInf
     if (!types) return typed_argument(word);
     const detail::TypeTree& type = *(*types)[at];
     auto argument = encode_word(type, word, {.number = at + 1, .has_text_keys = has_text_keys});
-    if (argument || has_scalar(type, has_unchecked_meaning) || (type.kind == "struct" && word.starts_with('{')))
-      return argument;
+    if (argument || !may_have_other_type(type, word)) return argument;
     return typed_argument(word);
   };
   std::vector<Bytes> arguments;

@@ -32,14 +32,6 @@ std::string field_names(const TypeTree& type) {
   return names.empty() ? "it has none" : "its fields are " + names;
 }
 
-/// Programs also use enumerations for flags, ids and scales, whose numbers need no names.
-bool may_lack_name(const TypeTree& type, Int128 number) {
-  const std::int64_t first = type.names.begin()->first, last = type.names.rbegin()->first;
-  Int128 flags = 0;
-  for (const auto& name : type.names) flags |= name.first;
-  return type.names.size() < 3 || Int128{last} - first >= std::ssize(type.names) || (number >= 0 && number <= flags);
-}
-
 /// Each function writes one value. If that is not of the type, it notes why, and returns false.
 class JsonEncoder {
  public:
@@ -132,8 +124,7 @@ class JsonEncoder {
       return *number < 0 ? out_->integer(static_cast<std::int64_t>(*number))
                          : out_->natural(static_cast<std::uint64_t>(*number)),
              true;
-    if (number && !scalar.has_meaning(*number) &&
-        (scalar.kind() == Kind::date || source_.needs_names || !may_lack_name(scalar.type(), *number)))
+    if (number && !scalar.has_meaning(*number) && (scalar.kind() == Kind::date || source_.needs_names))
       return misfit(
           fmt::format(R"({}. To store this number anyway, write "{}{}")", scalar.expectation(), stored_mark, digits));
     return holds(scalar.read_stored(digits, *out_));

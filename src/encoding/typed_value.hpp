@@ -24,7 +24,7 @@ struct ValueSource {
   std::size_t number = 1;         ///< of the argument, for errors
   bool has_text_keys = false;     ///< the integers that are the names in an object stay texts
   std::string_view subject = {};  ///< what errors call the value, if it is no argument
-  bool needs_names = false;       ///< refuses each number without an enumerator, even one that may combine flags
+  bool needs_names = false;  ///< refuses a number without an enumerator, which a call may mean as an id or as flags
   /// Sees each value first, and returns whether it has written it. Files have more spellings than calls do.
   std::function<bool(const TypePlace&, JsonView, ValueWriter&)> read_spelling = {};
 };

@@ -129,16 +129,15 @@ class Values(RowsCase):
                 ('1\t"a" b', notes, POSTGRES, {'note': '"a" b'}),
                 ('1\ta\\tb', notes, '--escapes yes', {'note': 'a\tb'}),
                 ('1\tC:\\new', notes, '--escapes no', {'note': 'C:\\new'}),
-                ('1,""', notes, '--format plain-csv', {'note': ''}),
-                ('1,""', notes, '--format exact-csv', {}),
-                ('1|"Heroes"', notes, '--quotes no', {'note': '"Heroes"'}),
-                ('1|"Heroes"', notes, '--quotes yes', {'note': 'Heroes'}),
+                ('2,\n1,""', notes, '--format plain-csv', {'note': ''}),
+                ('2,\n1,""', notes, '--format exact-csv', {}),
+                ('2|Low\n1|"Heroes"', notes, '--quotes no', {'note': '"Heroes"'}),
+                ('2|Low\n1|"Heroes"', notes, '--quotes yes', {'note': 'Heroes'}),
                 ('id|note\n1|"Untitled\n2|12"', '', '--quotes no', {'note': '"Untitled'}),
                 ('id,count\n1,NA', '', '--null NA', {}),
                 ('id,at\n1,1769940000', '', '--time-unit at=s', {'at': AT}),
-                ('{"id":1,"at":1769940000000}', '', '--time-unit ms', {'at': AT}),
-                ('[{"id":1,"delay":90000}]', '', '--time-unit ms', {'delay': 'PT1M30S'}),
-                ('[{"id":1,"delay":90000}]', '', '--time-unit stored', {'delay': 'PT25H'}),
+                ('[{"id":1,"at":1769940000000}]', '', '--time-unit ms', {'at': AT}),
+                ('[{"id":1,"at":600000000}]', '', '--time-unit stored', {'at': '1970-01-01T00:10:00Z'}),
                 ('{"key":1,"value":{"total":1250}}', '', '--minor-units total', {'total': '12.50'})):
             with self.subTest(file + remedy):
                 self.assertIn(remedy.split()[0], self.refused('bills', file, '--replace', *options.split()))
@@ -159,6 +158,9 @@ class Values(RowsCase):
                 self.assertEqual(self.bill(), usual)
                 self.assertEqual(self.remarks('bills', file, remedy), '')
                 self.assertEqual(self.bill(), other)
+        for file, note in ('1,""', None), ('1|"a"', 'a'), ('1\tC:\\new\n2\tC:\\Users', 'C:\\new'):
+            self.assertIn('Warning', self.remarks('bills', file, '--columns id,note'))
+            self.assertEqual(self.bill().get('note'), note)
         self.assertIn('Decimal<2>', self.remarks('bills', 'id,count\n1,12.00'))
         self.assertIn('no enumerator', self.remarks('bills', 'id,state\n1,99'))
         self.assertIn('no such column', self.refused('bills', 'id,at\n1,5', '--time-unit', 'att=s'))
@@ -166,8 +168,8 @@ class Values(RowsCase):
     def test_the_records_of_a_plain_table_have_one_shape(self):
         short, long = '{"id":2,"value":5}', '{"id":1,"value":7,"unit":"kg"}'
         self.assertIn('no table "a" yet', self.remarks('a', long + short))
-        self.assertIn('--whole-rows', self.refused('b', short + long))
-        self.load('b', short + long, '--whole-rows')
+        self.assertIn('--whole-rows', self.remarks('b', short + long))
+        self.remarks('b', short + long, '--whole-rows')
         self.assertEqual([self.rows('a'), self.rows('b')], [{'1': long, '2': short}] * 2)
         self.assertIn('no row has it', self.remarks('a', long, '--ignore-column units'))
         self.assertIn('orient="records"', self.refused('a', '{"id":{"0":1,"1":2},"item":{"0":"bolt","1":"nut"}}'))

@@ -177,8 +177,8 @@ Result<std::string> export_to(const ExportWords& words, const OpenFile& file) {
   if (kinds->has_duplicates(words.table) && words.format != RowFormat::json_lines)
     *summary += "To create such a table again, import with --duplicates.\n";
   if (!words.null.empty()) *summary += "An import needs the same --null.\n";
-  if (words.format == RowFormat::json_lines && words.file.ends_with(".json"))
-    *summary += "It has one JSON object per line. `jq -s .` makes an array of them.\n";
+  if (words.format == RowFormat::json_lines && words.file != "-" && !words.file.ends_with(".jsonl"))
+    *summary += "It has one JSON object per line.\n";
   return summary;
 }
 
@@ -209,9 +209,8 @@ int run_export(ExportWords& words) {
   if (words.all && words.file.empty()) words.file = std::exchange(words.table, "");
   if (words.file.empty()) words.file = "-";
   const std::string ending = detail::in_lowercase(std::filesystem::path(words.file).extension().string());
-  if (!words.format &&
-      (ending == ".tsv" || ending == ".tab" || ending == ".ods" || ending.starts_with(".xls") || ending == ".gz" ||
-       ending == ".zst" || ending == ".parquet" || ending == ".sql" || ending == ".sqlite"))
+  if (!words.format && (ending == ".tsv" || ending == ".tab" || ending == ".ods" || ending.starts_with(".xls") ||
+                        ending == ".gz" || ending == ".zst"))
     return refuse(
         Error(Errc::invalid_argument, fmt::format("export writes no {} file. Use .csv or .jsonl, or a pipe", ending)));
   if (!words.format) words.format = ending == ".csv" ? RowFormat::csv : RowFormat::json_lines;

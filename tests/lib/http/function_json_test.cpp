@@ -248,9 +248,8 @@ TEST_CASE("enumerators, UUIDs, decimals and large integers have texts at any dep
   check_texts<model::Uuid>({{R"("123E4567E89B12D3A456426614174000")", id},
                             {R"("123e4567-e89b-12d3-a456-42661417400g")", "It must be a UUID"}});
   check_texts<std::array<std::uint8_t, 16>>({{id, id}});
-  check_texts<State>(
-      {{"1", R"("paid")"}, {"99", "It must be one of open (0), paid (1)"}, {R"("Paid")", "It must be one of"}});
-  CHECK(model::arguments_from_json({"flags", true, {"u8{1=read;2=write;4=run}"}}, "[6]").has_value());
+  check_texts<State>({{"1", R"("paid")"}, {R"("Paid")", "It must be one of open (0), paid (1)"}});
+  CHECK(model::arguments_from_json({"id", true, {detail::meaning_text<State>()}}, "[99]").has_value());
   check_texts<Money>({{"12.5", R"("12.50")"},
                       {R"("-.05")", R"("-0.05")"},
                       {R"("1E+3")", R"("1000.00")"},
