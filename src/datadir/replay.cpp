@@ -66,7 +66,8 @@ Error diverged(log::Log& log, const state::ReplayCheck::Range& range) {
                     : fmt::format("one of the entries {} to {} of the log", range.first.value, range.last.value),
               names,
               has_step ? ". If you have corrected a layout or an index, start the previous program once and close it"
-                       : "")};
+                       : ". An edited function of an index or a rule also changes the commands that write to its "
+                         "table: give that a new name instead")};
 }
 
 /// Logs how far a replay is, and keeps its batches short if somebody may cancel it.

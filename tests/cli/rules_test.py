@@ -32,7 +32,8 @@ class Rules(RowsCase):
 
     def test_imports_and_corrections_follow_the_rules(self):
         self.assertRegex(self.refused('people', lines((1, person()), (2, person(pay=0)))), 'line 2: .*check is_paid')
-        self.assertRegex(self.refused('people', lines((1, person(7)))), 'needs the row 7 of people.*Import that row first')
+        self.assertRegex(self.refused('people', lines((2, person()), (1, person(7)))),
+                         'line 2: .*needs the row 7 of people.*Import that row first')
         self.assertIn('violated', self.refusal('put', 'people', 1, json.dumps(person(pay=0))))
         self.assertIn('dangling', self.refusal('put', 'people', 1, json.dumps(person(7))))
         self.assertEqual(list(self.rows('people')), [PEOPLE])
@@ -49,6 +50,7 @@ class Rules(RowsCase):
         self.assertNotIn(b'cycle', done.stderr)
         self.assertEqual([row['key'] for row in map(json.loads, done.stdout.splitlines()) if row['table'] == 'people'],
                          list(range(PEOPLE, -2, -1)))
+        self.assertEqual([key for key in self.rows('people') if key >= 0], list(range(PEOPLE, -1, -1)))
         self.start('copy', version='company')
         self.output('import', '-', given=done.stdout)
         self.assertEqual(self.output('export', '--all'), done.stdout)

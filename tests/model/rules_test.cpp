@@ -155,6 +155,35 @@ TEST_CASE("a container refers and counts once for each distinct element") {
   REQUIRE_OK(db.verify());
 }
 
+TEST_CASE("update() does not bring back what a cascade has removed, and update_many() reports typed errors") {
+  Workbench db(shelves, books);
+  REQUIRE_OK(db.run([](WriteTxn& txn) {
+    shelves(txn).put(1, true), shelves(txn).put(2, true), books(txn).put(1, {1, 1});
+  }));
+  const auto revived = db.run([](WriteTxn& txn) {
+    books(txn).update(1, [&](Book& book) { shelves(txn).remove(std::exchange(book.shelf, 2)); });
+  });
+  CHECK_SAYS(revived, "the table books has no row 1");
+  const auto refused = db.run(
+      [](WriteTxn& txn) { CHECK_THROWS(books(txn).update_many({1}, [](auto& rows) { rows.at(1).price = 0; })); });
+  REQUIRE(!refused);
+  CHECK(model::error_as<model::Violated>(refused.error()));
+}
+
+TEST_CASE("a start refuses an edited sum, even if it does not read the whole table") {
+  static int factor = 1;
+  static constexpr auto table =
+      books_with(model::total("all").sum([](const Book& book) { return factor * book.price; }));
+  const Commands program = Commands().add(table).add(fill, [](WriteTxn& txn) {
+    for (int id = 0; id <= 10'000; ++id) table(txn).put(id, {0, id % 2});
+  });
+  Library db(program);
+  factor = 2;
+  CHECK_SAYS(db.open(program), "has another amount than this program computes for the row 9999");
+  factor = 1;
+  REQUIRE_OK(db.open(program));
+}
+
 TEST_CASE("a cascade goes around a long ring") {
   static constexpr auto ring = books_with(on(model::TableName<int>{"books"}).cascade(), is_priced, worth);
   constexpr int length = 10'000;

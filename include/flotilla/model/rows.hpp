@@ -230,7 +230,8 @@ class DeclaredRows {
     IndexKeys before = keys_of(key, bytes, row);
     const std::uint64_t writes = writable().writes();
     change_row(row, change);
-    if (open_.writes() != writes) before = present_keys(key, bytes);  // `change` may have written this row
+    if (open_.has_rules() && writes != open_.writes()) existing(key, bytes);  // a cascade may have removed it
+    if (open_.writes() != writes) before = present_keys(key, bytes);          // `change` may have written this row
     std::optional<V> stored = store(key, bytes, row, std::move(before));
     if (stored) return std::move(*stored);
     return row;

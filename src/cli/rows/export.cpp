@@ -54,8 +54,8 @@ std::string for_terminal(std::string_view text) {
 
 class Export {
  public:
-  Export(const ExportWords& words, const TableKinds& kinds, const OpenFile& file)
-      : words_(words), kinds_(kinds), file_(file) {}
+  Export(const ExportWords& words, const TableKinds& kinds, const OpenFile& file, ReferenceOrder& order)
+      : words_(words), kinds_(kinds), file_(file), order_(order) {}
 
   /// Returns the summary.
   Result<std::string> run(Client& client) {
@@ -103,7 +103,7 @@ class Export {
       if (event.table != table_) begin_table(event.table);
       const std::size_t line_start = text_.size();
       Result<void> written = writer_ ? writer_(event.key, event.value, text_) : Result<void>();
-      if (written && words_.all) written = order_.add(table_, {event.key, event.value}, text_, line_start);
+      if (written) written = order_.add(table_, {event.key, event.value}, text_, line_start);
       if (!written) return written;
       if (writer_) ++rows_;
     }
@@ -126,20 +126,20 @@ class Export {
     ended_.set_value(written.map([&] {
       return fmt::format("Exported {}, as of entry {}.{}\n", count_of_rows(rows_), news.position.index.value,
                          has_met_redis_ ? " The keys of the Redis server are left out." : "") +
-             (words_.all ? order_.warning() : "");
+             order_.warning();
     }));
   }
 
   const ExportWords& words_;
   const TableKinds& kinds_;
   const OpenFile& file_;
+  ReferenceOrder& order_;
   std::promise<Result<std::string>> ended_;
   std::mutex mutex_;
   // Guarded by mutex_:
   std::string table_;
   detail::rows::Writer writer_;
   std::string text_;
-  ReferenceOrder order_{kinds_.recorded};
   std::uint64_t rows_ = 0;
   RowProgress progress_;
   std::chrono::steady_clock::time_point heard_at_ = std::chrono::steady_clock::now();
@@ -160,7 +160,13 @@ Result<std::string> export_to(const ExportWords& words, const OpenFile& file) {
     const auto whole = table.select(std::nullopt);
     if (!whole && (words.all || table.name() == words.table)) return fail(whole.error());
   }
-  auto summary = Export(words, *kinds, file).run(*client);
+  ReferenceOrder order(kinds->recorded, words.table);
+  for (const std::string& index : words.all ? std::vector<std::string>() : order.indexes()) {
+    // This writes nothing, because `all` leaves out indexes. It sees an earlier moment, which can only affect the order.
+    const ExportWords pairs{.table = index, .all = true};
+    if (auto read = Export(pairs, *kinds, file, order).run(*client); !read) return read;
+  }
+  auto summary = Export(words, *kinds, file, order).run(*client);
   if (!summary) return fail(summary.error().errc(), summary.error().message() + "\nThe export is not complete.");
   // The kinds were not read in the same view as the rows.
   const auto descriptions = [&](const TableKinds& of) {

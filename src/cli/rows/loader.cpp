@@ -8,12 +8,12 @@
 #include <xxhash.h>
 
 #include "base/printable.hpp"
-#include "cli/rows/reference_order.hpp"
 #include "flotilla/model/errors.hpp"
 #include "flotilla/model/import.hpp"
 #include "flotilla/standard.hpp"
 #include "flotilla/value_text.hpp"
 #include "state/values/payload.hpp"
+#include "state/values/row_errors.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -256,7 +256,17 @@ Result<void> RowLoader::land() {
                                : at_line(rows_[refused.number - 1].after.line, refused.why);
   if (result) return recover(Error(Errc::overloaded, "another import of these rows is running"));
   if (!is_lasting(result.error())) return recover(result.error());
-  if (const auto dangling = explain_dangling(result.error())) return fail(*dangling);
+  if (const auto dangling = model::error_as<model::Dangling>(result.error())) {
+    const std::string why = fmt::format(
+        "{}. Import that row first. If rows refer to each other in a cycle, declare {}.{} as "
+        "model::dropped() and migrate. Then import again, and add the reference back",
+        result.error().message(), dangling->table, dangling->rule);
+    for (std::size_t at = count; at-- > 0;) {
+      if (rows_[at].target->table == dangling->table && state::key_value_text(rows_[at].key) == dangling->key)
+        return at_line(rows_[at].after.line, why);
+    }
+    return fail(Errc::invalid_argument, why);
+  }
   // Smaller batches fit into an entry, or show which row is the cause.
   const bool may_be_row = result.error() == Errc::entry_too_large || result.error() == Errc::invalid_argument;
   if (count > 1 && may_be_row) return batch_bytes_ /= 2, Result<void>();

@@ -13,7 +13,6 @@
 
 #include "base/declarations.hpp"
 #include "encoding/typed_json.hpp"
-#include "flotilla/model/errors.hpp"
 #include "state/values/stored_schema.hpp"
 
 namespace flotilla::cli {
@@ -46,9 +45,12 @@ std::shared_ptr<std::FILE> open_row_spool() {
 
 }  // namespace
 
-ReferenceOrder::ReferenceOrder(const std::vector<model::RecordedTable>& tables) {
+ReferenceOrder::ReferenceOrder(const std::vector<model::RecordedTable>& tables, std::string_view only) {
   for (const model::RecordedTable& table : tables) {
-    if (!table.references().empty()) waiting_.emplace(table.name(), Waiting{&table});
+    const auto matters = [&](const auto& reference) {
+      return only.empty() || (table.name() == only && reference.target == only);
+    };
+    if (std::ranges::any_of(table.references(), matters)) waiting_.emplace(table.name(), Waiting{&table});
   }
   for (auto& [name, from] : waiting_) {
     std::vector<const Waiting*> met{&from};
@@ -70,6 +72,14 @@ ReferenceOrder::ReferenceOrder(const std::vector<model::RecordedTable>& tables) 
       }
     }
   }
+}
+
+std::vector<std::string> ReferenceOrder::indexes() const {
+  std::vector<std::string> names;
+  for (const auto& [name, link] : links_) {
+    if (!link.is_in_key) names.push_back(name);
+  }
+  return names;
 }
 
 ReferenceOrder::Lines& ReferenceOrder::Waiting::lines_of(std::string_view key) {
@@ -167,15 +177,6 @@ std::string ReferenceOrder::warning() const {
       "The rows could not be ordered by {}, because of a cycle. To import them, declare {} as "
       "model::dropped() until the import is done.\n",
       fmt::join(unordered_, " and "), unordered_.size() == 1 ? "that reference" : "these references");
-}
-
-std::optional<Error> explain_dangling(const Error& error) {
-  const auto dangling = model::error_as<model::Dangling>(error);
-  if (!dangling) return std::nullopt;
-  return Error(Errc::invalid_argument,
-               fmt::format("{}. Import that row first. If rows refer to each other in a cycle, declare {}.{} as "
-                           "model::dropped() and migrate. Then import again, and add the reference back",
-                           error.message(), dangling->table, dangling->rule));
 }
 
 }  // namespace flotilla::cli

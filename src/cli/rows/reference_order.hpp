@@ -1,4 +1,4 @@
-// Orders the lines of `export --all` so that each row comes after those to which it refers.
+// Orders the lines of `export` so that each row comes after those to which it refers.
 #pragma once
 
 #include <cstdint>
@@ -19,9 +19,11 @@ namespace flotilla::cli {
 /// for each row.
 class ReferenceOrder {
  public:
-  /// `tables` must live as long as this.
-  explicit ReferenceOrder(const std::vector<model::RecordedTable>& tables);
+  /// `tables` must live as long as this. Unless `only` is empty, the export has only that table.
+  ReferenceOrder(const std::vector<model::RecordedTable>& tables, std::string_view only);
 
+  /// The tables of the indexes whose pairs add() needs.
+  std::vector<std::string> indexes() const;
   /// To be called for each pair of the database, table by table. If its line must wait, this takes it from the end of `text`,
   /// where it begins at `line_start`.
   Result<void> add(std::string_view table, KeyValue pair, std::string& text, std::size_t line_start);
@@ -67,8 +69,5 @@ class ReferenceOrder {
   std::shared_ptr<std::FILE> spool_;
   std::uint64_t spooled_bytes_ = 0;
 };
-
-/// Adds the remedy to the message of a model::Dangling from an import; nullopt for any other error.
-std::optional<Error> explain_dangling(const Error& error);
 
 }  // namespace flotilla::cli

@@ -117,7 +117,7 @@ Problem misfit_of_rule(const detail::TableDeclaration& table, const StoredRule& 
   if (own == nullptr) {
     return fmt::format(
         "the table {} has the rule {}, which this program does not declare. To remove a rule, pass its "
-        "declaration to model::dropped() and migrate",
+        "declaration to model::dropped() and migrate. Its name alone is not enough",
         table.name, stored.name);
   }
   if (own->kind != stored.kind || own->cascades != stored.cascades || own->sums.size() != stored.sums ||

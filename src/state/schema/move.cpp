@@ -71,7 +71,7 @@ void TableCopy::write(std::string_view old_key, std::optional<std::string_view> 
     const auto marks_in = [&](std::optional<std::string_view> one) {
       return one ? marks_of(*find_rule(declared_, total.name), key, *one) : std::vector<Bytes>();
     };
-    change_total(writable_beside(rows_, index_table(declared_.name, total.name)), total, marks_in(copy.get(key)),
+    change_total(writable_beside(rows_, index_table(declared_.name, total.name)), total, key, marks_in(copy.get(key)),
                  marks_in(row));
   }
   row ? void(copy.put(key, *row)) : void(copy.remove(key));

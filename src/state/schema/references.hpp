@@ -19,7 +19,7 @@ struct OpenReferences {
   /// Maps a key that the target lacked to a row that referred to it then, or to no bytes if none is known.
   using Targets = std::map<Bytes, Bytes, std::less<>>;
   std::map<std::pair<std::string, std::string>, Targets> by_rule;
-  /// What has interrupted a cascade. The command fails with it, even if it has caught it.
+  /// What has interrupted a cascade or update_many(). The command fails with it, even if it has caught it.
   std::exception_ptr interruption;
 
   static OpenReferences& of_command();

@@ -6,6 +6,7 @@
 
 #include "flotilla/model/row_cache.hpp"
 #include "state/runs/entries.hpp"
+#include "state/schema/references.hpp"
 #include "state/txn/table_access.hpp"
 #include "state/values/row_errors.hpp"
 
@@ -55,8 +56,8 @@ void RowSlots::fail_command() const {
   WriteTxnState& command = *TableAccess::command_of(table_.rows());
   try {
     throw;
-  } catch (const Rejected& refused) {
-    command.set_misuse(refused.error());
+  } catch (const Rejected&) {
+    state::OpenReferences::of_command().interruption = std::current_exception();  // this keeps a typed error whole
     throw;
   } catch (...) {
     text_of_exception();

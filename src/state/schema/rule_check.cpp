@@ -1,5 +1,7 @@
 #include "state/schema/rule_check.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "base/declarations.hpp"
@@ -43,6 +45,10 @@ RuleCheck check_rule(const ReadTxn& txn, const RuleAt& at, const detail::TableDe
   if (at.rule.phase == StoredRule::Phase::spoiled) return check;
   if (!check_first_rows(check, txn.table(at.name).all(), rows)) {
     check_first_rows(check, txn.table(at.name).all_backward(), rows);
+    if (at.rule.sums == 0) return check;
+    for (const auto [group, value] : txn.table(RuleCheck::other_table(at)).all()) {
+      if (rows-- == 0 || !check.try_group(group, value, txn.table(at.name))) break;
+    }
   } else if (at.rule.kind == RuleKind::total) {
     for (const auto [group, value] : txn.table(RuleCheck::other_table(at)).all()) check.add_group(group, value);
     check.finish();
@@ -60,17 +66,21 @@ void RuleCheck::report(std::string_view what) {
   if (!problem_) problem_ = fmt::format("the total {}.{} {}", at_.name, at_.rule.name, what);
 }
 
-bool RuleCheck::add_row(std::string_view key, std::string_view row) {
-  if (problem_ || !at_.table.covers(at_.rule, key)) return !problem_;
-  std::vector<Bytes> marks;
+std::optional<std::vector<Bytes>> RuleCheck::read_marks(std::string_view key, std::string_view row) {
   try {
-    marks = marks_of(declared_, key, row);
+    return marks_of(declared_, key, row);
   } catch (const std::exception&) {
     unreadable_ =
         fmt::format("the rule {}.{} cannot be verified: {}", at_.name, at_.rule.name, detail::text_of_exception());
   } catch (...) {
     unreadable_ = fmt::format("the rule {}.{} cannot be verified: its function throws", at_.name, at_.rule.name);
   }
+  return std::nullopt;
+}
+
+bool RuleCheck::add_row(std::string_view key, std::string_view row) {
+  if (problem_ || !at_.table.covers(at_.rule, key)) return !problem_;
+  const std::vector<Bytes> marks = read_marks(key, row).value_or(std::vector<Bytes>());
   if (const auto error = at_.judge(key, marks, has_)) {
     const std::string_view message = error->what();
     problem_ = message.substr(message.find("the row "));  // without the fields of the typed error
@@ -91,6 +101,16 @@ bool RuleCheck::add_group(std::string_view group, std::string_view value) {
   GroupSums sums(1 + at_.rule.sums);
   if (!decode_sums(value, sums) || sums[0] <= 0) report("has a malformed group");
   balance_ -= linear_hash(group, sums);
+  return !problem_;
+}
+
+bool RuleCheck::try_group(std::string_view group, std::string_view value, const Table& rows) {
+  GroupSums sums(1 + at_.rule.sums);
+  GroupWitness witness;
+  const auto row = decode_sums(value, sums, &witness) ? rows.get(witness.key) : std::nullopt;
+  const auto marks = row ? read_marks(witness.key, *row) : std::nullopt;
+  if (marks && std::ranges::count(*marks, Bytes(group).append(witness.amounts)) == 0)
+    report("has another amount than this program computes for the row " + key_text(at_.table.key_type, witness.key));
   return !problem_;
 }
 

@@ -25,6 +25,8 @@ class RuleCheck {
   // These return whether nothing is wrong so far.
   bool add_row(std::string_view key, std::string_view row);
   bool add_group(std::string_view group, std::string_view value);
+  /// Compares only the GroupWitness with its row.
+  bool try_group(std::string_view group, std::string_view value, const Table& rows);
   /// To be called if it has seen all rows and groups.
   void finish();
 
@@ -33,6 +35,7 @@ class RuleCheck {
   const std::optional<std::string>& unreadable() const noexcept { return unreadable_; }
 
  private:
+  std::optional<std::vector<Bytes>> read_marks(std::string_view key, std::string_view row);
   void report(std::string_view what);
 
   const RuleAt at_;

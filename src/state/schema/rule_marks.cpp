@@ -11,14 +11,16 @@ namespace {
 
 constexpr std::size_t amount_bytes = 9;
 
-Bytes encode_sums(const GroupSums& sums) {
-  std::vector<std::int64_t> halves;
-  halves.reserve(2 * sums.size());
+Bytes encode_sums(const GroupSums& sums, const GroupWitness& witness) {
+  ValueWriter out;
+  out.list(2 * sums.size() + 2);
   for (const WideSum sum : sums) {
-    halves.push_back(static_cast<std::int64_t>(sum >> 64));
-    halves.push_back(static_cast<std::int64_t>(sum));
+    out.integer(static_cast<std::int64_t>(sum >> 64));
+    out.integer(static_cast<std::int64_t>(sum));
   }
-  return encode_value(halves);
+  out.text(witness.key);
+  out.text(witness.amounts);
+  return out.take();
 }
 
 }  // namespace
@@ -81,18 +83,18 @@ void add_mark(GroupSums& sums, std::string_view mark, int sign) {
     sums[at] += sign * (WideSum{bits} - (WideSum{is_negative} << 64));
 }
 
-bool decode_sums(std::string_view value, GroupSums& sums) {
+bool decode_sums(std::string_view value, GroupSums& sums, GroupWitness* witness) {
   ValueReader in(value);
-  if (std::size_t size = 0; !in.list(size) || size != 2 * sums.size()) return false;
+  if (std::size_t size = 0; !in.list(size) || size != 2 * sums.size() + 2) return false;
   for (WideSum& sum : sums) {
     std::int64_t high = 0, low = 0;
     if (!in.integer(high) || !in.integer(low)) return false;
     sum = WideSum{high} << 64 | static_cast<std::uint64_t>(low);
   }
-  return true;
+  return witness == nullptr || (in.text(witness->key) && in.text(witness->amounts));
 }
 
-bool change_total(WriteTable groups, const StoredRule& total, std::span<const Bytes> before,
+bool change_total(WriteTable groups, const StoredRule& total, std::string_view key, std::span<const Bytes> before,
                   std::span<const Bytes> after) {
   while (!before.empty() || !after.empty()) {
     const bool begins_before = after.empty() || (!before.empty() && before[0] < after[0]);
@@ -104,11 +106,15 @@ bool change_total(WriteTable groups, const StoredRule& total, std::span<const By
     const std::string_view old = take(before), added = take(after);
     if (old == added) continue;
     GroupSums sums(1 + total.sums);
-    if (const auto value = groups.get(group); value && !decode_sums(*value, sums)) return false;
+    GroupWitness witness;
+    if (const auto value = groups.get(group); value && !decode_sums(*value, sums, &witness)) return false;
+    if (witness.key == key) witness = {};
+    if (added.find_first_not_of('\0', group.size()) != std::string_view::npos)
+      witness = {key, added.substr(group.size())};
     if (!old.empty()) add_mark(sums, old, -1);
     if (sums[0] <= 0 && std::ranges::any_of(sums, [](WideSum sum) { return sum != 0; })) return false;
     if (!added.empty()) add_mark(sums, added, 1);
-    sums[0] == 0 ? void(groups.remove(group)) : void(groups.put(group, encode_sums(sums)));
+    sums[0] == 0 ? void(groups.remove(group)) : void(groups.put(group, encode_sums(sums, witness)));
   }
   return true;
 }

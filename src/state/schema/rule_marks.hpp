@@ -40,10 +40,16 @@ using GroupSums = std::vector<WideSum>;
 std::string_view group_of(const StoredRule& total, std::string_view mark);
 /// `sign` is 1 or -1.
 void add_mark(GroupSums& sums, std::string_view mark, int sign);
+/// The last row that has added something to a group, as long as it is there. It lets a start find out, without reading all rows,
+/// that a program computes other amounts.
+struct GroupWitness {
+  std::string_view key;  ///< empty if there is none
+  std::string_view amounts;
+};
 /// Returns false unless the value has as many numbers as `sums`.
-bool decode_sums(std::string_view value, GroupSums& sums);
+bool decode_sums(std::string_view value, GroupSums& sums, GroupWitness* witness = nullptr);
 /// Replaces the sorted marks of one row by others. Returns false if that shows that the total never had them.
-bool change_total(WriteTable groups, const StoredRule& total, std::span<const Bytes> before,
+bool change_total(WriteTable groups, const StoredRule& total, std::string_view key, std::span<const Bytes> before,
                   std::span<const Bytes> after);
 
 }  // namespace flotilla::state

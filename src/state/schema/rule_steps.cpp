@@ -18,7 +18,7 @@ std::optional<std::string> apply_rules(WriteTxn& txn, const std::string& name, c
     const std::vector<Bytes> marks = marks_of(*find_rule(*find_table(running_program(), name), rule.name), key, row);
     const auto has_target = [&](std::string_view mark) { return txn.table(rule.target).contains(mark); };
     if (const auto error = RuleAt{name, table, rule}.judge(key, marks, has_target)) return error->what();
-    if (is_total) change_total(table_for_step(txn, index_table(name, rule.name)), rule, {}, marks);
+    if (is_total) change_total(table_for_step(txn, index_table(name, rule.name)), rule, key, {}, marks);
   }
   return std::nullopt;
 }

@@ -171,7 +171,7 @@ bool RuledWrites::store(std::string_view key, std::optional<std::string_view> ro
   const bool was_unreadable = !old_marks.empty() && old_marks.back().first == detail::unknown_marks_position;
   for (std::size_t at = 0; at < rules.size(); ++at) {
     if (rules[at].kind != RuleKind::total || !known_.stored.covers(rules[at], key)) continue;
-    if (was_unreadable || !change_total(groups_at(at), rules[at], marks_at(old_marks, at), marks_at(marks, at)))
+    if (was_unreadable || !change_total(groups_at(at), rules[at], key, marks_at(old_marks, at), marks_at(marks, at)))
       detail::running_command.state->retire_later(plain_.name(), rules[at].name);
   }
   return existed;

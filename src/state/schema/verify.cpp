@@ -200,7 +200,7 @@ Difference sample_layouts(const ReadTxn& txn, const detail::Declarations& progra
   return std::nullopt;
 }
 
-/// No sample shows that a sum has changed, so this reads all rows where the program is likely to read them differently.
+/// A sample can miss that a sum has changed, so this reads all rows where the program is likely to read them differently.
 Result<Sampled> check_rules(const ReadTxn& txn, const detail::Declarations& program, bool accepts_changes,
                             Sampled sampled) {
   if (schema_of(txn) == nullptr) return sampled;

@@ -75,6 +75,10 @@ std::string key_text(std::string_view key_type, std::string_view key) {
   return value ? text_of_value(*value) : in_quotes(key);
 }
 
+std::string key_value_text(std::string_view value) {
+  return text_of_value(value);
+}
+
 detail::Rejected duplicate_error(std::string_view table, std::string_view index, std::string_view key,
                                  std::string_view other) {
   return with_fields_of(

@@ -11,6 +11,8 @@ namespace flotilla::state {
 
 /// Returns a key as people write it, such as `(1, "alice")`. If it is not of this type, the result has its bytes.
 std::string key_text(std::string_view key_type, std::string_view key);
+/// The same for a key that is encoded as a value.
+std::string key_value_text(std::string_view value);
 
 // These are the errors of flotilla/model/errors.hpp.
 detail::Rejected duplicate_error(std::string_view table, std::string_view index, std::string_view key,
