@@ -249,9 +249,26 @@ TEST_CASE("update_many() writes each row once, in key order, and refuses what wo
   const auto half_done = [](WriteTxn& txn) {
     CHECK_THROWS(users(txn).update_many({1, 2}, [](auto& rows) { rows.at(1).email = rows.at(2).email = "same"; }));
   };
-  CHECK_SAYS(db.run(half_done), "duplicate");
+  CHECK(model::error_as<model::Duplicate>(db.run(half_done).error()));
   REQUIRE_OK(db.run([](WriteTxn& txn) { users(txn).update_many({2}, [](auto& rows) { rows.at(2).email = "same"; }); }));
   REQUIRE_OK(db.verify());
+}
+
+TEST_CASE("update_many() lets two rows swap a unique key, also while their table moves") {
+  static constexpr auto moved = model::table<int, shop::UserV1>("people", model::was("users"), shop::by_email);
+  static constexpr Command<void(int, int)> exchange{"exchange"};
+  Life db(shop::program_1());
+  REQUIRE_OK(db.call(0, shop::fill, 0, 300));
+  db.upgrade(shop::program<moved, shop::UserV1>().add(exchange, [](WriteTxn& txn, int one, int other) {
+    moved(txn).update_many({one, other}, [&](auto& rows) { std::swap(rows.at(one).email, rows.at(other).email); });
+  }));
+  shop::begin_slowly(db);
+  REQUIRE_OK(db.call(0, exchange, 1, 2));
+  REQUIRE_OK(db.call(0, exchange, 3, 299));
+  REQUIRE(db.status(0).steps.at(0).kind == Status::Step::Kind::move);
+  REQUIRE_OK(db.migrate(0));
+  REQUIRE_OK(db.settle());
+  CHECK(keys_of(moved(db.txn()).by(shop::by_email, "1")) == std::vector{2});
 }
 
 }  // namespace flotilla::model_test::sorted_runs

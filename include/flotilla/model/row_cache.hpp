@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -33,11 +34,11 @@ class RowSlots {
   const std::vector<Row>& found() const noexcept { return found_; }
   /// Throws for any other key.
   std::size_t slot_of(std::string_view key) const;
-  void require_unchanged(const Row& row) const;
-  /// In the handler of an exception, throws it again, and makes the command fail even if that catches it.
-  [[noreturn]] void fail_command() const;
+  /// Calls `store` for each row, and then checks the unique indexes. An exception fails the command even if that catches it.
+  void store_all(const std::function<void(const Row&)>& store) const;
 
  private:
+  void require_unchanged(const Row& row) const;
   std::size_t bucket_of(std::string_view key) const;
 
   const OpenTable& table_;

@@ -246,15 +246,10 @@ class DeclaredRows {
     for (const auto& key : keys) all.push_back(stored_key(key));
     RowCache<Declared> cache(*declared_, writable(), std::move(all));
     change(cache);
-    try {
-      for (const RowSlots::Row& row : cache.slots_.found()) {
-        cache.slots_.require_unchanged(row);
-        const K key = declared_->keys().read(open_, row.key);
-        static_cast<void>(store(key, row.key, *cache.rows_[row.slot], present_keys(key, row.key), row.bytes));
-      }
-    } catch (...) {
-      cache.slots_.fail_command();
-    }
+    cache.slots_.store_all([&](const RowSlots::Row& row) {
+      const K key = declared_->keys().read(open_, row.key);
+      static_cast<void>(store(key, row.key, *cache.rows_[row.slot], present_keys(key, row.key), row.bytes));
+    });
   }
   /// Returns whether the row existed.
   bool remove(const K& key) {

@@ -91,7 +91,7 @@ int run_migrate(const MigrateWords& words) {
   for (const Status::Step& step : status->steps) {
     lines.add(to_string(step.state), "{}", step_text(step));
     if (!step.note.empty()) lines.add("", "{}", printable(step.note));
-    if (!step.failure.empty()) lines.add("", "{}", printable(step.failure));
+    if (!step.failure.empty()) lines.add("", "in the previous attempt: {}", printable(step.failure));
   }
   print(stdout, lines.take());
   if (words.dry_run) return Exit::done;

@@ -13,6 +13,7 @@
 #include "state/schema/rule_marks.hpp"
 #include "state/schema/rule_steps.hpp"
 #include "state/schema/sequence.hpp"
+#include "state/schema/unique_claims.hpp"
 #include "state/txn/table_access.hpp"
 #include "state/values/consumer_rows.hpp"
 #include "state/values/row_errors.hpp"
@@ -59,12 +60,19 @@ void TableCopy::write(std::string_view old_key, std::optional<std::string_view> 
   const auto before = pairs_of(copy.get(key)), after = pairs_of(row);
   const auto index_at = [this](std::size_t at) { return writable_beside(rows_, known_.index_tables[at]); };
   const auto text_of = [this](std::string_view one) { return key_text(known_.stored.key_type, one); };
+  const auto require_free = [self = *this](std::size_t at, KeyValue pair) {
+    const StoredTable& stored = self.known_.stored;
+    const auto other = writable_beside(self.rows_, self.known_.index_tables[at]).get(pair.first);
+    if (!other || *other == pair.second) return;
+    throw duplicate_error(self.declared_.name, stored.indexes[at].name, key_text(stored.key_type, pair.second),
+                          key_text(stored.key_type, *other));
+  };
+  UniqueClaims* const claims = UniqueClaims::current();
   for (const auto& [at, pair] : after) {
     const StoredIndex& index = known_.stored.indexes[at];
     if (pair.first.size() > key_bytes_max)
       throw long_entry_error(declared_.name, index.name, text_of(key), pair.first.size());
-    const auto other = index.is_unique ? index_at(at).get(pair.first) : std::nullopt;
-    if (other && *other != key) throw duplicate_error(declared_.name, index.name, text_of(key), text_of(*other));
+    if (index.is_unique && claims == nullptr) require_free(at, pair);
   }
   for (const StoredRule& total : known_.stored.rules()) {
     if (total.phase != StoredRule::Phase::ready) continue;
@@ -77,7 +85,13 @@ void TableCopy::write(std::string_view old_key, std::optional<std::string_view> 
   row ? void(copy.put(key, *row)) : void(copy.remove(key));
   if (before == after) return;
   for (const auto& [at, pair] : before) index_at(at).remove(pair.first);
-  for (const auto& [at, pair] : after) index_at(at).put(pair.first, pair.second);
+  for (const auto& [at, pair] : after) {
+    if (claims != nullptr && known_.stored.indexes[at].is_unique) {
+      claims->add(index_at(at), pair, std::bind_front(require_free, at, pair));
+    } else {
+      index_at(at).put(pair.first, pair.second);
+    }
+  }
 }
 
 void TableCopy::clear() const {

@@ -16,6 +16,7 @@
 #include "state/schema/rollout.hpp"
 #include "state/schema/rule_writes.hpp"
 #include "state/schema/sorted_build.hpp"
+#include "state/schema/unique_claims.hpp"
 #include "state/txn/table_access.hpp"
 #include "state/values/row_errors.hpp"
 
@@ -44,6 +45,17 @@ std::optional<state::SortedBuild> build_of(const OpenTable& table, const StoredI
   if (!TableAccess::state_of(table.rows()).catalog().schema->notes().sorts(table.name(), index.name))
     return std::nullopt;
   return state::SortedBuild(table.rows());
+}
+
+/// Throws if a row has the key of this entry in the unique index at this position.
+void require_free(const OpenTable& table, const StoredTable& stored, std::size_t at, const Table& index,
+                  KeyValue entry) {
+  auto other = index.get(entry.first);
+  if (const auto build = other ? std::nullopt : build_of(table, stored.indexes[at]))
+    other = build->waiting().get(entry.first);
+  if (!other) return;
+  throw state::duplicate_error(table.name(), stored.indexes[at].name, state::key_text(stored.key_type, entry.second),
+                               state::key_text(stored.key_type, *other));
 }
 
 void sort_distinct(IndexKeys& keys) {
@@ -181,16 +193,14 @@ bool OpenTable::write(std::string_view key, std::optional<std::string_view> row,
     return TableAccess::unguarded(TableAccess::beside(rows_, known_->index_tables[at]));
   };
   const auto text_of = [&](std::string_view one) { return state::key_text(stored.key_type, one); };
+  state::UniqueClaims* const claims = state::UniqueClaims::current();
   IndexKeys removed = only_in(before, after);
   IndexKeys added = before.empty() ? std::move(after) : only_in(after, before);
   for (const auto& [at, index_key] : added) {
     const StoredIndex& index = stored.indexes[at];
     const std::size_t bytes = index_key.size() + (index.is_unique ? 0 : key.size());
     if (bytes > key_bytes_max) throw state::long_entry_error(name_, index.name, text_of(key), bytes);
-    if (!index.is_unique) continue;
-    auto other = index_at(at).get(index_key);
-    if (const auto build = other ? std::nullopt : build_of(*this, index)) other = build->waiting().get(index_key);
-    if (other) throw state::duplicate_error(name_, index.name, text_of(key), text_of(*other));
+    if (index.is_unique && claims == nullptr) require_free(*this, stored, at, index_at(at), {index_key, key});
   }
   const bool existed = write_row();
   for (auto& [at, index_key] : removed) {
@@ -201,7 +211,13 @@ bool OpenTable::write(std::string_view key, std::optional<std::string_view> row,
   }
   for (auto& [at, index_key] : added) {
     const auto entry = state::index_entry(stored.indexes[at].is_unique, std::move(index_key), key);
-    index_at(at).put(entry.first, entry.second);
+    WriteTable index = index_at(at);
+    if (claims != nullptr && stored.indexes[at].is_unique) {
+      claims->add(index, entry,
+                  [self = *this, &stored, at = at, index, entry] { require_free(self, stored, at, index, entry); });
+    } else {
+      index.put(entry.first, entry.second);
+    }
   }
   return existed;
 }

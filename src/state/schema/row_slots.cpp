@@ -7,6 +7,7 @@
 #include "flotilla/model/row_cache.hpp"
 #include "state/runs/entries.hpp"
 #include "state/schema/references.hpp"
+#include "state/schema/unique_claims.hpp"
 #include "state/txn/table_access.hpp"
 #include "state/values/row_errors.hpp"
 
@@ -47,15 +48,20 @@ std::size_t RowSlots::slot_of(std::string_view key) const {
 
 void RowSlots::require_unchanged(const Row& row) const {
   if (table_.rows().contains(row.key, row.bytes)) return;
-  throw Rejected(Errc::invalid_argument,
-                 fmt::format("the row {} of {} was written while update_many() had a copy of it. Change only that copy",
-                             state::key_text(key_type_, row.key), table_.name()));
+  throw Rejected(Errc::invalid_argument, fmt::format("the row {} of {} was written, or removed by a cascade, while "
+                                                     "update_many() had a copy of it. Change only that copy",
+                                                     state::key_text(key_type_, row.key), table_.name()));
 }
 
-void RowSlots::fail_command() const {
+void RowSlots::store_all(const std::function<void(const Row&)>& store) const {
   WriteTxnState& command = *TableAccess::command_of(table_.rows());
   try {
-    throw;
+    state::UniqueClaims claims;
+    for (const Row& row : found_) {
+      require_unchanged(row);
+      store(row);
+    }
+    claims.settle();
   } catch (const Rejected&) {
     state::OpenReferences::of_command().interruption = std::current_exception();  // this keeps a typed error whole
     throw;
