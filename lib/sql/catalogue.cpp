@@ -56,7 +56,11 @@ std::vector<Entry> stored_entries(const ReadTxn& txn, bool checks_rights) {
   const auto& declared = detail::Reading::declared(txn);
   std::vector<Entry> all;
   for (const auto& [name, table] : declared) {
-    if (!table->formats.empty() && table->moves_to.empty() && is_shown(name)) add_declared(*table, all);
+    if (table->formats.empty() || !is_shown(name)) continue;
+    const auto renamed = [&old = *table](const ReadTxn&) -> Relation {
+      refuse("the program of this member has renamed " + old.name + " to " + old.moves_to);
+    };
+    table->moves_to.empty() ? add_declared(*table, all) : all.push_back({name, Relation::Kind::table, renamed});
   }
   for (const std::string& name : detail::Reading::plain_tables(txn)) {
     if (declared.contains(name) || std::ranges::count(all, name, &Entry::name) > 0 || !is_shown(name)) continue;

@@ -4,14 +4,16 @@
 #include <fmt/format.h>
 #include <sqlite3.h>
 
+#include "sql/review.hpp"
 #include "sql/session.hpp"
+#include "sql/tokens.hpp"
 
 namespace flotilla::sql {
 namespace {
 
 /// A list, because SQLite's builds and the application may add functions that reach files or memory.
 constexpr std::string_view allowed_functions =
-    " abs char coalesce concat concat_ws format glob hex if ifnull iif instr length like likelihood likely lower ltrim "
+    "abs char coalesce concat concat_ws format glob hex if ifnull iif instr length like likelihood likely lower ltrim "
     "max"
     " min nullif octet_length printf quote random randomblob replace round rtrim sign soundex sqlite_version substr"
     " substring trim typeof unhex unicode unistr unistr_quote unlikely upper zeroblob"
@@ -22,14 +24,14 @@ constexpr std::string_view allowed_functions =
     " radians sin sinh sqrt tan tanh trunc"
     " -> ->> json json_array json_array_length json_error_position json_extract json_group_array json_group_object"
     " json_insert json_object json_patch json_pretty json_quote json_remove json_replace json_set json_type json_valid"
-    " caller ";
+    " caller";
 
 constexpr int steps_between_checks = 1000;
 
 void check_action(int action, const char* first, const char* second) {
   constexpr std::string_view listings = "The tables flotilla_tables and flotilla_columns describe the database";
   if (action == SQLITE_FUNCTION) {
-    if (allowed_functions.find(fmt::format(" {} ", folded_name(second))) == std::string_view::npos)
+    if (second != std::string_view(sort_key_function) && !is_among(folded_name(second), allowed_functions))
       refuse(fmt::format("the function {}() is not allowed", second));
   } else if (action == SQLITE_READ) {
     const std::string table = folded_name(first);

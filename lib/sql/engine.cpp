@@ -8,6 +8,9 @@
 #include <sqlite3.h>
 
 #include "flotilla/model/reading.hpp"
+#include "sql/notation.hpp"
+#include "sql/review.hpp"
+#include "sql/tokens.hpp"
 
 namespace flotilla::sql {
 namespace {
@@ -16,6 +19,7 @@ using detail::Reading;
 
 constexpr std::size_t idle_engines_max = 16;
 constexpr std::size_t kept_statements_max = 64;
+constexpr std::size_t sample_bytes_max = 64 << 10;
 /// A larger statement is prepared for each run.
 constexpr std::size_t kept_statement_bytes_max = 128 << 10;
 
@@ -46,6 +50,21 @@ void give_caller(sqlite3_context* to, int, sqlite3_value**) {
   sqlite3_result_text(to, name.empty() ? "" : name.data(), static_cast<int>(name.size()), SQLITE_STATIC);
 }
 
+void give_sort_key(sqlite3_context* to, int, sqlite3_value** values) {
+  Session& session = *static_cast<Session*>(sqlite3_user_data(to));
+  const bool is_done = session.run->budget.guard([&] {
+    const auto notation = session.collations.find(datum_of(values[0]).bytes);
+    if (notation == session.collations.end())
+      refuse(fmt::format("the function {}() is not allowed", sort_key_function));
+    const Datum value = datum_of(values[1]);
+    if (value.type == Datum::Type::null) return;
+    const std::string text = value.is_number() ? value.quoted() : std::string(value.bytes);
+    const auto key = notation->second->sort_key(text);
+    key ? sqlite3_result_blob64(to, key->data(), key->size(), SQLITE_TRANSIENT) : notation->second->refuse_text(text);
+  });
+  if (!is_done) sqlite3_result_error_code(to, SQLITE_ERROR);
+}
+
 int bind_value(sqlite3_stmt* to, int at, const Value& value) {
   if (const auto* const number = std::get_if<std::int64_t>(&value)) return sqlite3_bind_int64(to, at, *number);
   if (const auto* const number = std::get_if<double>(&value)) return sqlite3_bind_double(to, at, *number);
@@ -69,12 +88,16 @@ bool is_outgrown(const ReadTxn& txn, const Prepared& prepared) {
          });
 }
 
-void check_first_values(const ReadTxn& txn, const Prepared& prepared, std::span<const Value> parameters) {
+/// The first value of each plain table. No live query depends on them.
+std::vector<std::string_view> samples_for(const ReadTxn& txn, const Prepared& prepared) {
+  const Reading::Unnoticed unnoticed(txn);
+  std::vector<std::string_view> samples;
   for (const auto& [relation, size] : prepared.sizes) {
     if (relation->kind != Relation::Kind::plain) continue;
-    if (Cursor row = txn.table(relation->table).cursor(); row.first())
-      prepared.wording.check_fields(row.value(), parameters);
+    if (Cursor row = txn.table(relation->table).cursor(); row.first() && row.value().size() <= sample_bytes_max)
+      samples.push_back(row.value());
   }
+  return samples;
 }
 
 /// A connection with its prepared statements. Thread: one at a time.
@@ -97,6 +120,8 @@ class Engine {
       sqlite3_test_control(SQLITE_TESTCTRL_OPTIMIZATIONS, own, bloom_filters);
     require_ok(sqlite3_create_function(own, "caller", 0, SQLITE_UTF8 | SQLITE_DETERMINISTIC, &session_, give_caller,
                                        nullptr, nullptr));
+    require_ok(sqlite3_create_function(own, sort_key_function, 2, SQLITE_UTF8 | SQLITE_DETERMINISTIC, &session_,
+                                       give_sort_key, nullptr, nullptr));
     if (declares_decimals(txn)) add_decimal_sum(own, session_);
     for (Entry& entry : catalogue_of(txn, !outlook.rights.empty())) add_virtual_table(own, session_, std::move(entry));
   }
@@ -105,15 +130,16 @@ class Engine {
     session_.run = &run;
     Prepared& prepared = find(request.text);
     session_.prepared = &prepared;
+    review(request, prepared);
     // This closes the cursors before their transaction ends.
     const std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)> running(prepared.statement.get(), sqlite3_reset);
     const int count = sqlite3_bind_parameter_count(running.get());
     if (count != std::ssize(request.parameters) &&
         !(request.parameters.empty() && sqlite3_stmt_isexplain(running.get()) != 0))
-      refuse(fmt::format("the statement has {} parameters, but the call gives {}", count, request.parameters.size()));
+      refuse(fmt::format("the statement has {} parameter{}, but the call gives {}", count, count == 1 ? "" : "s",
+                         request.parameters.size()));
     for (int at = 0; at < std::ssize(request.parameters); ++at)
       require_ok(bind_value(running.get(), at + 1, request.parameters[at]));
-    if (prepared.wording.compares_fields()) check_first_values(run.txn, prepared, request.parameters);
     receiver.begin(prepared);
     for (int code = 0; (code = sqlite3_step(running.get())) != SQLITE_DONE && !run.budget.has_failed();) {
       if (code == SQLITE_ERROR || code == SQLITE_MISMATCH) refuse(sqlite3_errmsg(connection_.get()));
@@ -134,7 +160,12 @@ class Engine {
     if (text.size() > statement_bytes_max) refuse("a statement has at most 64 KiB. Pass long values as parameters");
     if (text.find('\0') != std::string_view::npos)
       refuse("a statement has no zero byte. Pass such values as parameters");
-    unkept_ = std::make_unique<Prepared>(text);
+    unkept_ = std::make_unique<Prepared>();
+    const auto has = [tokens = tokens_of(text)](std::string_view words) {
+      return std::ranges::any_of(tokens, [words](const Token& token) { return token.is(words); });
+    };
+    unkept_->trusts_lists = !has("collate") || !has("or");
+    unkept_->reads_json = has("->> json_extract");
     prepare(text, *unkept_);
     const std::size_t bytes = sqlite3_stmt_status(unkept_->statement.get(), SQLITE_STMTSTATUS_MEMUSED, 0) +
                               unkept_->plans.size() * sizeof(Plan);
@@ -143,9 +174,24 @@ class Engine {
     return *kept_.emplace(text, std::move(unkept_)).first->second;
   }
 
+  void review(const Request& request, Prepared& prepared) {
+    const auto samples =
+        prepared.reads_json ? samples_for(session_.run->txn, prepared) : std::vector<std::string_view>();
+    std::uint64_t hash = 1;
+    for (const Value& value : request.parameters) hash = 7 * hash + value.index();
+    for (const std::string_view sample : samples) hash = 7 * hash + std::hash<std::string_view>()(sample);
+    if (std::exchange(prepared.reviewed_for, hash) == hash) return;
+    std::vector<const Relation*> relations;
+    for (const auto& [relation, size] : prepared.sizes) relations.push_back(relation);
+    const std::string text = reviewed(request.text, relations, request.parameters, samples);
+    if (text != prepared.text) prepare(text, prepared);
+  }
+
+  /// A second call keeps the names of the columns.
   void prepare(std::string_view given, Prepared& prepared) {
     session_.prepared = &prepared;
-    const std::string text(given);
+    prepared.plans.clear();
+    const std::string& text = prepared.text = given;
     const char* rest = text.c_str();
     const auto take = [&] {
       const std::size_t begin = rest - text.data();
@@ -161,7 +207,7 @@ class Engine {
     if (sqlite3_stmt_readonly(made) == 0 || sqlite3_column_count(made) == 0) refuse(std::string(only_reads));
     // Its instructions show addresses.
     if (sqlite3_stmt_isexplain(made) == 1) refuse("EXPLAIN is not allowed, but EXPLAIN QUERY PLAN is");
-    for (int at = 0; at < sqlite3_column_count(made); ++at) {
+    for (auto at = static_cast<int>(prepared.columns.size()); at < sqlite3_column_count(made); ++at) {
       const char* const name = sqlite3_column_name(made, at);
       prepared.columns.emplace_back(name != nullptr ? name : throw std::bad_alloc());
     }
@@ -182,6 +228,8 @@ class Engine {
       words +=
           ". The table flotilla_columns lists them. A text needs 'single quotes', and a field of the JSON in a plain "
           "table is value->>'NAME'";
+    } else if (words == R"(near "-": syntax error)") {
+      words += R"(. A name with a hyphen needs "double quotes")";
     } else if (words.ends_with("may not be modified") || words.ends_with("may not be altered")) {
       words = only_reads;
     }

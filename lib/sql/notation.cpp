@@ -92,6 +92,20 @@ bool Notation::read_bytes(std::string_view text, std::string& bytes) const {
   return id.has_value();
 }
 
+std::optional<Bytes> Notation::sort_key(std::string_view text) const {
+  if (Bytes bytes; kind_ > Column::Kind::time) return read_bytes(text, bytes) ? std::optional(bytes) : std::nullopt;
+  const auto at = position_of(text);
+  if (!at) return std::nullopt;
+  return encode_key(
+      std::tuple(static_cast<std::int64_t>(at->number >> 64), static_cast<std::uint64_t>(at->number), at->rest));
+}
+
+void Notation::refuse_text(std::string_view text) const {
+  refuse(fmt::format(
+      "cannot compare {} with a column that takes {}. To mix it with other texts, write COLLATE BINARY after its name",
+      Datum::of_text(text).quoted(), form()));
+}
+
 int Notation::compare(std::string_view left, std::string_view right) const {
   // A sort compares each text many times, so this avoids reading the usual ones.
   if (const int order = left.compare(right); order == 0 || (is_plain(left) && is_plain(right))) return order;
@@ -100,8 +114,7 @@ int Notation::compare(std::string_view left, std::string_view right) const {
     const auto first = read(left);
     const auto second = read(right);
     if (first && second) return std::pair(*first, *second);
-    refuse(fmt::format("cannot compare {} with a column that takes {}. To compare mere texts, add COLLATE BINARY",
-                       Datum::of_text(first ? right : left).quoted(), form()));
+    refuse_text(first ? right : left);
   };
   if (kind_ == Column::Kind::uuid) {
     const auto [first, second] = both(model::Uuid::parse);

@@ -33,6 +33,9 @@ class Notation {
   std::optional<Position> position_of(std::string_view text) const;
   /// For the kinds without a rank.
   bool read_bytes(std::string_view text, std::string& bytes) const;
+  /// Returns bytes that are sorted as the values are.
+  std::optional<Bytes> sort_key(std::string_view text) const;
+  [[noreturn]] void refuse_text(std::string_view text) const;
   /// Throws if a text is not of form().
   int compare(std::string_view left, std::string_view right) const;
 

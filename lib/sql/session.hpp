@@ -4,13 +4,12 @@
 #include <deque>
 #include <map>
 #include <memory>
-#include <set>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "sql/catalogue.hpp"
 #include "sql/scan.hpp"
-#include "sql/wording.hpp"
 
 struct sqlite3;
 struct sqlite3_stmt;
@@ -18,9 +17,11 @@ struct sqlite3_stmt;
 namespace flotilla::sql {
 
 struct Prepared {
-  explicit Prepared(std::string_view text) : wording(text) {}
-
-  const Wording wording;
+  /// SQLite 3.40 offers `a = 1 COLLATE x OR a = 2 COLLATE x` as an IN without that collation.
+  bool trusts_lists = true;
+  bool reads_json = false;
+  std::string text;                                ///< that SQLite has got
+  std::optional<std::uint64_t> reviewed_for;       ///< a hash of the types of the parameters, and of the samples
   std::deque<Plan> plans;                          ///< all that SQLite has asked for
   std::map<const Relation*, std::uint64_t> sizes;  ///< for which they were made
   int scale = -1;                                  ///< the largest of theirs
@@ -36,7 +37,7 @@ struct Session {
   Run* run = nullptr;
   Prepared* prepared = nullptr;
   bool is_declaring = false;  ///< SQLite also asks the authorizer about the definition of a virtual table
-  std::set<std::string> collations;
+  std::map<std::string, std::shared_ptr<const Notation>, std::less<>> collations;
 };
 
 /// Makes a relation a virtual table, which is described at its first use.

@@ -104,7 +104,11 @@ Result<detail::QueryCall<sql::Rows>> detail::sql_call_of_json(std::string_view b
 
 sql::Value detail::sql_value_of_word(std::string_view word) {
   const auto json = encoding::JsonView::parse(word);
-  return json ? sql_value_of(*json) : std::string(word);
+  sql::Value value = json ? sql_value_of(*json) : std::string(word);
+  // As a number, 1.10 would not equal the text of its digits. SQLite converts a text for a numeric column.
+  const bool is_respelled =
+      json && json->is_number() && !std::holds_alternative<std::string>(value) && sql_json_of(value) != word;
+  return is_respelled ? std::string(word) : std::move(value);
 }
 
 }  // namespace flotilla

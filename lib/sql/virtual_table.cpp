@@ -65,7 +65,7 @@ void add_collation(sqlite3* connection, Session& session, const std::shared_ptr<
   std::unique_ptr<Collation> collation(new Collation{session, notation});
   require_ok(sqlite3_create_collation_v2(connection, notation->name().c_str(), SQLITE_UTF8, collation.get(), collate,
                                          [](void* own) { delete static_cast<Collation*>(own); }));
-  session.collations.insert(collation.release()->notation->name());
+  session.collations.emplace(notation->name(), collation.release()->notation);
 }
 
 void declare(sqlite3* connection, Session& session, const Relation& relation) {
@@ -104,7 +104,7 @@ int plan_scan(sqlite3_vtab* given, sqlite3_index_info* info) {
     run.budget.check();
     prepared.sizes[&table.relation] = table.statistics.refresh(run.txn);
     const Plan& plan = prepared.plans.emplace_back(
-        choose_plan(run.txn, table.relation, table.statistics, !prepared.wording.may_lose_collation(), *info));
+        choose_plan(run.txn, table.relation, table.statistics, prepared.trusts_lists, *info));
     run.budget.charge(2 * (sizeof plan + plan.sources.size() + plan.conditions.size() * sizeof(Condition)));
     prepared.scale = std::max(prepared.scale, plan.scale);
     info->idxNum = static_cast<int>(prepared.plans.size() - 1);

@@ -102,6 +102,7 @@ class SqlShell {
     if (name == ".tables" && rest.empty()) return ask("SELECT * FROM flotilla_tables", parameters);
     if (name == ".columns" || name == ".schema")
       return list_columns(rest.empty() && !parameters.empty() ? words_.parameters[0] : rest);
+    if (name != ".help") print(stderr, fmt::format("There is no shortcut {}.\n", in_quotes(detail::trimmed(text))));
     print(name == ".help" ? stdout : stderr,
           fmt::format("End each statement with a semicolon. The shortcuts are:\n{}  .quit\n", sql_shortcuts));
     return name == ".help" ? Exit::done : Exit::refused;
@@ -120,7 +121,9 @@ class SqlShell {
       for (std::size_t size = 0; skip_to_statement(text), (size = first_statement_size(text)) > 0;
            text.erase(0, size)) {
         if (text.starts_with(".quit") || text.starts_with(".exit")) return Exit::done;
-        if (const int status = run(text.substr(0, size)); status != Exit::done && !prompts) return status;
+        if (run(text.substr(0, size)) == Exit::done || prompts) continue;
+        print(stderr, fmt::format("The script ends at the statement {}\n", in_quotes(text.substr(0, size))));
+        return Exit::refused;
       }
       if (text.size() > sql::statement_bytes_max) return run(text);  // the member says why
     }

@@ -66,6 +66,32 @@ TEST_CASE_FIXTURE(Shop, "sql: a comparison that could only find nothing is refus
   CHECK_SAYS(sql::run(txn, "SELECT key FROM orders WHERE day = ?", {"today"}), "cannot compare day with 'today'");
 }
 
+TEST_CASE_FIXTURE(Shop, "sql: values keep their types through functions, aliases and subqueries") {
+  check_rows(txn,
+             {{"SELECT seller FROM orders GROUP BY 1 HAVING max(state) > 'paid'", "['Éva']"},
+              {"SELECT seller, max(day) AS last FROM orders GROUP BY 1 HAVING last = datetime('2026-12-01')",
+               "['ann','2026-12-01']"},
+              {"SELECT(SELECT max(state) FROM orders)BETWEEN'paid'AND 2", "[1]"},
+              {"SELECT CASE WHEN max(state) >= 'paid' THEN 'z' ELSE 'a' END FROM orders GROUP BY seller ORDER BY 1",
+               "['a'],['z'],['z']"},
+              {"SELECT count(*) FROM orders WHERE coalesce(payment, 'none') = 'none'", "[3]"},
+              {"SELECT julianday(max(day)) - julianday(min(day)), date(min(day), '+7 days') FROM orders WHERE key < 4",
+               "[2.0,'2026-12-07']"},
+              {"WITH n(day) AS (SELECT key FROM orders) SELECT max(day) + 1 FROM n", "[5]"},
+              {"SELECT max(day) > 3 FROM (SELECT key AS day FROM orders)", "[1]"},
+              {"SELECT state COLLATE BINARY FROM orders WHERE key = 1 UNION SELECT 'all'", "['all'],['paid']"}});
+  CHECK(sql::run(txn, "SELECT max(state) > 'paid' FROM orders") == sql::Rows{{"max(state) > 'paid'"}, {{1}}});
+  check_refused(txn, {{"SELECT max(state) = 'payed' FROM orders", "one of"},
+                      {"SELECT max(day) > 2026-01-01 FROM orders", "'2026-12-18'"},
+                      {"SELECT max(day) - min(day) FROM orders", "julianday()"},
+                      {"SELECT sum(state) FROM orders", "state_number"},
+                      {"SELECT state = key FROM orders", "state_number"},
+                      {"SELECT key FROM orders WHERE strftime('%Y', day) = 2026", "CAST"}});
+  const std::string larger = "SELECT key FROM orders WHERE total * 2 > :least";
+  CHECK(ask(txn, larger, {0.3}) == "[2]");
+  CHECK_SAYS(sql::run(txn, larger, {"0.30"}), "CAST(:least AS NUMERIC)");
+}
+
 TEST_CASE_FIXTURE(Shop, "sql: a decimal with more digits than a double has is never rounded") {
   REQUIRE_OK(bench.run([](WriteTxn& write) {
     orders(write).put(5, {.total = Money::from_units(123'456'789'012'345'678)});
@@ -112,9 +138,12 @@ TEST_CASE("sql: the strings of an imported CSV file are not compared with number
   REQUIRE_OK(bench.run([](WriteTxn& txn) { txn.table("t").put("k", R"({"age":"9","size":9})"); }));
   const std::string start = "SELECT count(*) FROM t WHERE ";
   const std::string remedy = "CAST(value->>'age' AS NUMERIC)";
-  for (const char* wrong :
-       {"value->>'age' > 30", "1 AND (t.VALUE ->> '$.age') /* */ NOT IN (-1.5)", "json_extract(value, '$.age') = 9"})
-    CHECK_SAYS(sql::run(bench.read(), start + wrong), remedy);
+  for (const char* wrong : {"value->>'age' > 30", "1 AND (t.VALUE ->> '$.age') /* */ NOT IN (-1.5)",
+                            "json_extract(value, '$.age') = 9", "30 < value->>'age'", "nullif(value->>'age', '') > 30",
+                            "key BETWEEN 2 AND 10", "value->>'age' > (SELECT avg(value->>'age') FROM t)",
+                            "EXISTS (SELECT value->>'age' AS age FROM t WHERE age > 30)",
+                            "(WITH p AS (SELECT value->>'age' age FROM t) SELECT count(*) FROM p WHERE age > 30)"})
+    check_refused(bench.read(), {{wrong, "AS NUMERIC)"}}, start);
   CHECK_SAYS(sql::run(bench.read(), start + "key = ? AND value->>'age' = ?", {"k", 9}), remedy);
   CHECK(ask(bench.read(), start + "? AND value->>'age' = ?", {1, "9"}) == "[1]");
   for (const std::string& right : {remedy + " < 30", "value->>'size' < 30"s, "2 * value->>'age' < 30"s,
@@ -231,8 +260,8 @@ TEST_CASE("sql: answers are right at each moment of a layout, an index build and
   migrate({{"SELECT key FROM articles WHERE author = 'u7' ORDER BY key", "[-207],[-107],[-7]"},
            {"SELECT key FROM articles WHERE key < -297 ORDER BY key", "[-299],[-298]"},
            {"SELECT count(*) FROM [articles.by_author]", "[300]"}});
-  check_refused(life.txn(),
-                {{"SELECT * FROM posts", "no such table"}, {"SELECT * FROM [posts.by_author]", "was dropped"}});
+  check_refused(life.txn(), {{"SELECT * FROM posts", "renamed posts to articles"},
+                             {"SELECT * FROM [posts.by_author]", "was dropped"}});
 }
 
 TEST_CASE("sql: a row of another type is an error that names it") {

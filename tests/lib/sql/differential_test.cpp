@@ -222,8 +222,8 @@ const std::map<Family, Texts> literals_of{
       "CAST(7 AS TEXT)",
       "{?1#7}"}},
     {Family::text,
-     {"''", "'a'", "'a'", "'A'", "'7'", "'007'", "char(0)", "'a' || char(0)", "CAST(x'ff' AS TEXT)", "7", "7.0",
-      "CAST(7 AS INTEGER)", "printf('%.600c', 'a')", "{?1#7}", "{?2#'a'}"}},
+     {"''", "'a'", "'a'", "'A'", "'7'", "'007'", "char(0)", "'a' || char(0)", "CAST(x'ff' AS TEXT)",
+      "CAST(7 AS INTEGER)", "printf('%.600c', 'a')", "{?2#'a'}"}},
     {Family::u64, {"0", "7", "-1", "6.5", "9223372036854775807", "'18446744073709551615'", "'09223372036854775808'"}},
     {Family::blob, {"x'ffff'", "x'00ff'", "x'00'", "x''", "x'00ff00'"}},
     {Family::json, {R"('["a","c"]')", "json_array('b', 'd')"}},
@@ -343,6 +343,15 @@ class Statements {
       return joined(
           {"(", condition(table, depth - 1), dice_.of({" AND ", " AND ", " OR "}), condition(table, depth - 1), ")"});
     const auto [name, family] = dice_.of(table.columns);
+    if (family == text && dice_.once_in(8)) return name + dice_.of({" = 7", " = 7.0", " = {?1#7}", " IN (7, '7', -1)"});
+    if (family >= grade && dice_.once_in(3)) {
+      const std::string computed =
+          dice_.of({"coalesce(NULL, " + name + ")", "(SELECT " + name + ")", "CASE WHEN 1 THEN " + name + " END"});
+      if (dice_.once_in(2))
+        return joined(
+            {dice_.of({"", "NOT ", "0 OR "}), computed, comparison(), literal(family), dice_.of({"", " = 0"})});
+      return joined({computed, dice_.of({"", " NOT"}), " BETWEEN ", literal(family), " AND ", literal(family)});
+    }
     if (dice_.once_in(8))
       return joined({name, " IN (", literal(family), ", ", literal(family), ", ", literal(family), ")"});
     if (dice_.once_in(30)) return name + (family == text ? dice_.of({" LIKE 'a%'", " GLOB 'a*'"}) : " IS NOT NULL");

@@ -85,7 +85,7 @@ TEST_CASE_FIXTURE(Served, "sql: a wrong statement gets SQLite's message and its 
                  {R"(SELECT "seler" FROM orders)", "line 1, column 8: no such column"},
                  {"SELECT 1 +", "column 11: incomplete input"},
                  {" -- nothing", "exactly one"},
-                 {"SELECT ?", "1 parameters, but the call gives 0"},
+                 {"SELECT ?", "1 parameter, but the call gives 0"},
                  {"SELECT json('{')", "malformed JSON"},
                  {"SELECT 1" + std::string(64 << 10, ' '), "64 KiB"},
                  {"SELECT zeroblob(5000000)", "4 MiB"}});

@@ -39,6 +39,7 @@ class Sql(RemoteCase):
         self.assertEqual(self.verb('SELECT char(27, 155) a'), 'a\n\\x1b\\xc2\\x9b\n')
         found = json.loads(self.verb('--json', 'SELECT ?, ?, ?, ?, ?, ?', '-7', '"7"', '007', 'null', '[1,2]', ''))
         self.assertEqual(found['rows'], [[-7, '7', '007', None, '[1,2]', '']])
+        self.assertEqual(self.verb('--csv', 'SELECT ? a, typeof(?) b', '1.10', '1.5'), 'a,b\n1.10,real\n')
         self.assertRegex(self.verb('.tables'), r'\npeople +plain +3\n')
         self.assertRegex(self.verb('.columns users'), r'\ncity +text')
         self.assertEqual(self.verb('.plan SELECT * FROM users WHERE key = 7'), 'users: search by key (key = ?)\n')
@@ -50,7 +51,7 @@ class Sql(RemoteCase):
 
     def test_a_script_ends_at_its_first_error_but_a_terminal_goes_on(self):
         script = "-- it's; fine\nSELECT ';' /* ; */\n AS a; SELECT 2 b;\nSELEC;\nSELECT 3 c;\n.quit\n"
-        self.assertRegex(self.verb(input=script, status=1), '^a\n;\nb\n2\n[^\n]*syntax error[^\n]*$')
+        self.assertRegex(self.verb(input=script, status=1), '^a\n;\nb\n2\n[^\n]*syntax error.*"SELEC;"$')
         self.assertEqual(self.verb(input=COUNT), 'n\n3\n')
         keyboard, terminal = os.openpty()
         for end in keyboard, terminal:

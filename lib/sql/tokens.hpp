@@ -1,0 +1,30 @@
+// Splits a statement as SQLite does, without its comments.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace flotilla::sql {
+
+struct Token {
+  enum class Kind : std::uint8_t { end, sign, word, quoted_name, text, number, blob, parameter };
+
+  /// Whether it is one of the keywords or signs in a list.
+  bool is(std::string_view list) const;
+
+  Kind kind = Kind::end;
+  std::string text = {};  ///< without quotes; a word or a name is in lowercase
+  std::size_t begin = 0;
+  std::size_t end = 0;
+  std::size_t parameter = 0;  ///< from 1 on
+};
+
+/// The last one is the end.
+std::vector<Token> tokens_of(std::string_view statement);
+
+/// Spaces separate the words of the list.
+bool is_among(std::string_view word, std::string_view list);
+
+}  // namespace flotilla::sql
