@@ -1,5 +1,6 @@
 """The requests and the results of POST /sql."""
 import base64
+import datetime
 import decimal
 import math
 from collections.abc import Iterable, Mapping
@@ -27,6 +28,8 @@ def sql_request(statement: str, args: Iterable[object], parameters: Parameters, 
 def _parameter(value: object) -> object:
     if isinstance(value, (tuple, Mapping)):  # other drivers take all parameters in this way
         raise TypeError("pass each parameter as an argument of its own. A list becomes JSON, for json_each(?)")
+    if isinstance(value, datetime.timedelta):
+        raise TypeError("a duration in SQL is a number. Pass one in the right unit, such as its total_seconds()")
     # SQLite converts a text to compare it with a column, but not with a sum.
     if isinstance(value, decimal.Decimal) and decimal.Decimal(f"{float(value):.15g}") == value:
         return float(value)

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """SQL on an imported file: with `flotilla sql`, over HTTP, and with both clients. remote_case.py has the usage."""
+import datetime
 import decimal
 import http.client
 import json
@@ -96,6 +97,7 @@ class Sql(RemoteCase):
             self.assertEqual(client.sql(COUNT + ' WHERE key IN (SELECT value FROM json_each(?))', ['1', '3']), [(2,)])
             self.assertEqual(self.raised(remote.Error, client.sql, 'SELEC').code, 'invalid_argument')
             self.raised(TypeError, client.sql, PEOPLE, (100,))
+            self.raised(TypeError, client.sql, PEOPLE, datetime.timedelta(hours=1))
         token = self.member.run('token', 'create', 'analyst', '--sql', '--read', 'users')
         self.raised(remote.Denied, self.client(self.member, token=token).sql, COUNT)
 
