@@ -22,7 +22,7 @@ void add_meaning(Meanings& all, const std::string& name, const Operand& meaning)
 }
 
 struct Surroundings {
-  std::string_view statement;
+  std::string_view wording;
   std::vector<Token> tokens;
   std::span<const Value> parameters;
   Meanings names = {};
@@ -103,7 +103,7 @@ class Review {
     if (++depth_ > depth_max) throw Lost();
     const std::size_t begin = token().begin;
     for (Operand left = primary();;) {
-      left.source = around_.statement.substr(begin, around_.tokens[at_ - 1].end - begin);
+      left.source = around_.wording.substr(begin, around_.tokens[at_ - 1].end - begin);
       const std::size_t level =
           std::ranges::find_if(levels, [this](std::string_view signs) { return token().is(signs); }) - levels.begin();
       if (level < weakest || level == levels.size()) return --depth_, left;
@@ -139,7 +139,7 @@ class Review {
     }
     if (column == nullptr) return;
     const auto wrap = [&](const Operand& operand) {
-      const std::size_t begin = operand.source.data() - around_.statement.data();
+      const std::size_t begin = operand.source.data() - around_.wording.data();
       insertions[begin].insert(0, fmt::format(" {}('{}', ", sort_key_function, column->notation->name()));
       insertions[begin + operand.source.size()] += ')';
     };
@@ -256,9 +256,9 @@ void add_fields(std::string_view sample, Meanings& fields) {
 
 }  // namespace
 
-std::string reviewed(std::string_view statement, std::span<const Relation* const> relations,
+std::string reviewed(std::string_view wording, std::span<const Relation* const> relations,
                      std::span<const Value> parameters, std::span<const std::string_view> samples) try {
-  Surroundings around{statement, tokens_of(statement), parameters};
+  Surroundings around{wording, tokens_of(wording), parameters};
   Meanings columns;
   for (const Relation* relation : relations) {
     for (const Column& column : relation->columns)
@@ -286,13 +286,13 @@ std::string reviewed(std::string_view statement, std::span<const Relation* const
     std::string text;
     std::size_t copied = 0;
     for (const auto& [at, more] : review.insertions) {
-      text.append(statement.substr(copied, at - copied)).append(more);
+      text.append(wording.substr(copied, at - copied)).append(more);
       copied = at;
     }
-    return text.append(statement.substr(copied));
+    return text.append(wording.substr(copied));
   }
 } catch (const Review::Lost&) {
-  return std::string(statement);
+  return std::string(wording);
 }
 
 }  // namespace flotilla::sql

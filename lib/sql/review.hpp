@@ -18,7 +18,7 @@ inline constexpr const char* sort_key_function = "flotilla_sort_key";
 
 /// Throws if the statement has a mistake. Returns it with that function around the operands that have lost their collation.
 /// `samples` are values of its plain tables, whose JSON tells which fields are strings.
-std::string reviewed(std::string_view statement, std::span<const Relation* const> relations,
+std::string reviewed(std::string_view wording, std::span<const Relation* const> relations,
                      std::span<const Value> parameters, std::span<const std::string_view> samples);
 
 }  // namespace flotilla::sql

@@ -58,12 +58,12 @@ bool Token::is(std::string_view list) const {
   return (kind == Kind::word || kind == Kind::sign) && is_among(text, list);
 }
 
-std::vector<Token> tokens_of(std::string_view statement) {
+std::vector<Token> tokens_of(std::string_view wording) {
   std::vector<Token> tokens;
   std::map<std::string, std::size_t> named;
   std::size_t parameters = 0;
-  for (std::size_t at = 0; (at = statement.find_first_not_of(" \t\r\n\f", at)) != std::string_view::npos;) {
-    const std::string_view rest = statement.substr(at);
+  for (std::size_t at = 0; (at = wording.find_first_not_of(" \t\r\n\f", at)) != std::string_view::npos;) {
+    const std::string_view rest = wording.substr(at);
     if (rest.starts_with("--") || rest.starts_with("/*")) {
       at += size_through(rest, 2, rest[0] == '-' ? "\n" : "*/");
       continue;

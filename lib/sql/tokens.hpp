@@ -22,7 +22,7 @@ struct Token {
 };
 
 /// The last one is the end.
-std::vector<Token> tokens_of(std::string_view statement);
+std::vector<Token> tokens_of(std::string_view wording);
 
 /// Spaces separate the words of the list.
 bool is_among(std::string_view word, std::string_view list);
