@@ -47,6 +47,17 @@ std::string_view choice_for(const std::vector<std::string>& choices, const auto&
   return general;
 }
 
+/// pandas makes 1.0 of 1 in a column that also has gaps.
+void read_truth_cell(const Scalar& scalar, std::string_view text, ValueWriter& out) {
+  or_misfit(scalar.read(text == "1.0" || text == "0.0" ? text.substr(0, 1) : text, out));
+}
+
+/// Returns PG_13 for the label PG-13, unless another enumerator is as close.
+std::string_view enumerator_like(const TypeTree& type, std::string_view label) {
+  const auto is_like = [wanted = simple_name(label)](const auto& one) { return simple_name(one.second) == wanted; };
+  return std::ranges::count_if(type.names, is_like) == 1 ? std::ranges::find_if(type.names, is_like)->second : label;
+}
+
 /// Multiplies a number by 10^unit.
 Int128 nanoseconds_of(std::string_view digits, unsigned unit) {
   if (const auto whole = read_decimal(digits, 0)) return Int128{*whole} * power_of_ten(unit);
@@ -78,6 +89,10 @@ std::optional<Bytes> bytes_in_cell(std::string_view cell) {
   return encoding::base64_decode(cell.substr(0, cell.size() - 2));
 }
 
+bool is_plain_text(std::string_view bytes) {
+  return is_utf8(bytes) && bytes.find('\0') == bytes.npos && !bytes_in_cell(bytes);
+}
+
 CellReader::CellReader(const Reading& how, Doubts& doubts, bool expects_point)
     : how_(how), doubts_(doubts), expects_point_(expects_point) {}
 
@@ -89,6 +104,7 @@ CellReader::Field& CellReader::field_of(const TypeTree& type, std::string_view c
   const std::string_view unit = is_temporal(field.scalar.kind()) ? choice_for(how_.time_units, is_column) : "";
   if (!unit.empty() && unit != "stored") field.unit = unit == "s" ? 9 : unit == "ms" ? 6 : unit == "us" ? 3 : 0;
   field.has_stored_units = unit == "stored" || std::ranges::any_of(how_.minor_unit_columns, is_column);
+  field.has_amounts = field.decimal_mark != '\0' || field.scalar.type().scale == 0U;
   field.is_hex = std::ranges::any_of(how_.hex_columns, is_column);
   return fields_.emplace(&type, std::move(field)).first->second;
 }
@@ -133,7 +149,10 @@ std::string_view CellReader::text_of(const Field& field, const Cell& cell) {
     auto bytes = bytes_of_hex(text);
     return decoded_ = bytes ? std::move(*bytes) : throw NamedMisfit("{}", about("must be pairs of hexadecimal digits"));
   }
-  if (auto bytes = bytes_in_cell(text)) return decoded_ = std::move(*bytes);
+  // From a database, this form stands for bytes only where an export would have needed it.
+  const bool is_from_database = how_.format == Format::postgres || how_.format == Format::plain_csv;
+  if (auto bytes = bytes_in_cell(text); bytes && !(is_from_database && is_plain_text(*bytes)))
+    return decoded_ = std::move(*bytes);
   if (cell.form != Cell::Form::bare) return text;
   if (has_prefix(text, "\\x") && bytes_of_hex(text)) {
     doubts_.warn("hex", field.column,
@@ -215,8 +234,8 @@ void CellReader::read_word(const TypePlace& place, Field& field, std::string_vie
   const Kind kind = scalar.kind();
   if (kind == Kind::none || text.empty() || text[0] == '{' || text[0] == '[' || has_prefix(text, "\\x"))
     return read_nested(place, field, text, out);
-  if (kind == Kind::truth || kind == Kind::uuid || has_prefix(text, encoding::stored_mark))
-    return or_misfit(scalar.read(text, out));
+  if (kind == Kind::truth) return read_truth_cell(scalar, text, out);
+  if (kind == Kind::uuid || has_prefix(text, encoding::stored_mark)) return or_misfit(scalar.read(text, out));
   if (kind == Kind::date || kind == Kind::time) {
     if (!is_plain_number(text, true))
       return scalar.read(text, out) ? void() : or_misfit(scalar.read(in_iso_order(text, how_.dates), out));
@@ -229,7 +248,8 @@ void CellReader::read_word(const TypePlace& place, Field& field, std::string_vie
                          : kind == Kind::duration
                              ? text.back() >= '0' && text.back() <= '9' && text.find(':') == text.npos
                              : true;
-  if (!is_number) return or_misfit(scalar.read(text, out));
+  if (!is_number)
+    return scalar.read(text, out) ? void() : or_misfit(scalar.read(enumerator_like(scalar.type(), text), out));
   read_number(field, plain_number(text, [&](std::string_view digits) { return decimal_mark(field, digits); }), out);
 }
 
@@ -266,16 +286,13 @@ void CellReader::read_nested(const TypePlace& place, const Field& field, std::st
   --texts_around_;
 }
 
-void CellReader::read_json_number(const Field& field, std::string_view digits, ValueWriter& out) {
+void CellReader::read_json_number(Field& field, std::string_view digits, ValueWriter& out) {
   const Scalar& scalar = field.scalar;
-  if (scalar.kind() == Kind::truth) return or_misfit(scalar.read(digits, out));
+  if (scalar.kind() == Kind::truth) return read_truth_cell(scalar, digits, out);
   if (is_temporal(scalar.kind())) check_time_number(field, digits);
   const std::optional<Int128> integer = encoding::integer_of_text(digits);
   if (scalar.kind() == Kind::decimal && !field.has_stored_units) {
-    if (is_whole_ && integer.value_or(0) != 0 && scalar.type().scale != 0U)
-      throw Misfit(
-          "may be an amount or a count of the smallest unit. Write an amount as a string, or add --minor-units {}",
-          field.column);
+    check_amount(field, digits);
     if (scalar.read(digits, out)) return;
     // sqlite3 shows 0.99 as 0.98999999999999999111. A double keeps 15 digits.
     std::string shortest;
@@ -290,6 +307,26 @@ void CellReader::read_json_number(const Field& field, std::string_view digits, V
   if (*whole / exact_integer_end != 0)
     throw Misfit("is a floating-point number, so it may have been rounded. Write it as an integer or a string");
   read_number(field, is_plain_number(digits, true) ? std::string(digits) : std::to_string(*whole), out);
+}
+
+/// An export has the count of the smallest unit if it was made before the field became a decimal, or by release 1.1.
+void CellReader::check_amount(Field& field, std::string_view digits) const {
+  if (field.has_amounts || digits == "0") return;
+  (is_plain_number(digits, false) ? field.has_integers : field.has_amounts) = true;
+  if (!field.has_amounts && (is_whole_ || has_export_header))
+    throw Misfit(
+        "may be an amount or a count of the smallest unit. Add --decimal . for amounts, or else --minor-units {}",
+        field.column);
+}
+
+void CellReader::finish() const {
+  for (const auto& [type, field] : fields_) {
+    if (!field.has_integers || field.has_amounts) continue;
+    how_.remark(
+        fmt::format("Warning: the column {0} has only integers, which are read as whole amounts; --decimal . confirms "
+                    "that. If they count cents, import again with --minor-units {0}.",
+                    field.column));
+  }
 }
 
 /// An export has the stored numbers, in its lines and in the JSON of its cells. Other files may count anything.
@@ -313,13 +350,16 @@ void CellReader::check_time_number(const Field& field, std::string_view digits) 
   });
 }
 
-void CellReader::read_number(const Field& field, std::string_view digits, ValueWriter& out) {
+void CellReader::read_number(Field& field, std::string_view digits, ValueWriter& out) {
   const Scalar& scalar = field.scalar;
   const Kind kind = scalar.kind();
   const auto has_meaning = [&] { return scalar.has_meaning(encoding::integer_of_text(digits).value_or(0)); };
   if (field.unit && !(kind == Kind::date && digits.size() == 8 && has_meaning()))
     return or_misfit(scalar.read_nanoseconds(nanoseconds_of(digits, *field.unit), out));
-  if (kind == Kind::decimal && !field.has_stored_units) return or_misfit(scalar.read(digits, out));
+  if (kind == Kind::decimal && !field.has_stored_units)
+    return check_amount(field, digits), or_misfit(scalar.read(digits, out));
+  if (kind == Kind::decimal && !is_plain_number(digits, false))
+    throw Misfit("is no integer, so leave this column out of --minor-units");
   if (!scalar.is_floating() && !is_plain_number(digits, false)) digits = whole_part(field, digits);
   or_misfit(scalar.read_stored(digits, out));
   if ((kind != Kind::enumeration && kind != Kind::date) || has_meaning()) return;

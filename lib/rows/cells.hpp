@@ -27,6 +27,8 @@ struct Cell {
 std::string simple_name(std::string_view name);
 /// Whether a spreadsheet might run this text, or might after it has lost its leading apostrophes.
 bool needs_apostrophe(std::string_view text);
+/// Whether a cell can hold these bytes as they are.
+bool is_plain_text(std::string_view bytes);
 /// Decodes a cell such as {"base64":"/w=="}.
 std::optional<Bytes> bytes_in_cell(std::string_view cell);
 
@@ -40,6 +42,8 @@ class CellReader {
     std::optional<unsigned> unit = {};  ///< a number counts 10^unit nanoseconds
     bool has_stored_units = false;
     bool is_hex = false;
+    bool has_amounts = false;  ///< an option or a decimal point has shown that its numbers count no cents
+    bool has_integers = false;
     bool has_bare_blank = false;
     bool has_quoted_blank = false;
   };
@@ -58,8 +62,12 @@ class CellReader {
   /// Reads the whole key or row of a line such as an export has.
   Bytes read_whole(const TypeTree& type, std::string_view name, JsonView value);
 
-  // About the present record of a CSV:
-  bool has_bare_cells = false;
+  /// Warns of what only the whole file can show.
+  void finish() const;
+
+  // About a CSV:
+  bool has_bare_cells = false;  ///< in the present record
+  bool has_export_header = false;
   bool may_be_postgres = false;
 
  private:
@@ -68,8 +76,9 @@ class CellReader {
   void read_named(const TypePlace& place, Field& field, const Cell& cell, ValueWriter& out);
   void read_word(const TypePlace& place, Field& field, std::string_view text, ValueWriter& out);
   void read_nested(const TypePlace& place, const Field& field, std::string_view text, ValueWriter& out);
-  void read_json_number(const Field& field, std::string_view digits, ValueWriter& out);
-  void read_number(const Field& field, std::string_view digits, ValueWriter& out);
+  void read_json_number(Field& field, std::string_view digits, ValueWriter& out);
+  void read_number(Field& field, std::string_view digits, ValueWriter& out);
+  void check_amount(Field& field, std::string_view digits) const;
   void check_time_number(const Field& field, std::string_view digits);
   std::string_view whole_part(const Field& field, std::string_view digits);
   char decimal_mark(Field& field, std::string_view digits);

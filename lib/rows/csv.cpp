@@ -123,7 +123,6 @@ Reading with_format(Reading how, std::string_view beginning) {
   if (how.format == Format::postgres || how.format == Format::plain_csv) {
     how.nulls.emplace_back(how.format == Format::postgres ? "\\N" : "");
   }
-  if (how.has_escapes == true || how.format == Format::plain_csv) how.decimals.insert(how.decimals.begin(), ".");
   if (how.has_escapes == true) how.has_quotes = how.has_quotes.value_or(false);
   return how;
 }
@@ -148,7 +147,10 @@ class CsvReader {
     // Those programs write no header by default, and no byte order mark.
     doubts_.is_from_tool = !how_.columns.empty() && !how_.format && !in_.had_byte_order_mark();
     may_have_escapes_ = dialect_.delimiter == '\t' && has_only_escapes(in_.rest());
-    CellReader reader(how_, doubts_, dialect_.delimiter == ',');
+    CellReader reader(how_, doubts_,
+                      dialect_.delimiter == ',' || dialect_.has_escapes || how_.format == Format::plain_csv);
+    reader.has_export_header = dialect_.delimiter == ',' && how_.columns.empty() &&
+                               std::ranges::equal(binding.names(), columns_of(table_), {}, {}, &Column::name);
     reader.may_be_postgres = may_have_escapes_ && doubts_.is_from_tool && how_.has_escapes != false;
     for (std::uint64_t count = 0; skip_comments(), next(); in_.consume(size_)) {
       if (is_no_row()) continue;
@@ -162,6 +164,7 @@ class CsvReader {
       table_ == nullptr ? fill_plain(count++, binding, reader, row) : binding.encode(count++, cells_, reader, row);
       or_stop(take(std::move(row)));
     }
+    reader.finish();
   }
 
  private:

@@ -88,6 +88,7 @@ class JsonReader {
       if (std::ranges::count(how_.skipped_tables, row.table) == 0) or_stop(take(std::move(row)));
     }
     if (is_in_array_) throw Misfit("the file ends within its array, so it may be cut off");
+    cells_.finish();
     for (const std::string& name : unseen_)
       how_.remark(fmt::format(
           "Warning: --ignore-column names {}, but no row has it. If it is misspelled, that column was not left out.",

@@ -76,7 +76,7 @@ std::string plain_number(std::string_view text, const std::function<char(std::st
   const std::string_view fraction = digits.substr(std::min(digits.find(mark), digits.size() - 1) + 1);
   auto whole = without_groups(digits.substr(0, digits.find(mark)), mark);
   if (!whole || !is_digits(fraction) || whole->size() + fraction.size() == 0)
-    throw Misfit("must be a number such as 1234 or 1234{}5, without a unit", mark);
+    throw Misfit("must be a number such as 1234 or 1234{}5, without a unit. --decimal chooses the mark", mark);
   whole->erase(0, whole->find_first_not_of('0'));
   return fmt::format("{}{}{}{}{}", sign, whole->empty() ? "0" : *whole, fraction.empty() ? "" : ".", fraction,
                      text.substr(digits.size()));

@@ -169,8 +169,7 @@ class CsvWriter {
 
   /// Texts always get quotes, because a spreadsheet may split at semicolons, and a formula may follow one.
   void add_text(std::string_view bytes, bool is_optional, std::string& text) {
-    if (!is_utf8(bytes) || bytes.find('\0') != bytes.npos || bytes_in_cell(bytes) ||
-        (is_optional && bytes.empty() && !is_plain_)) {
+    if (!is_plain_text(bytes) || (is_optional && bytes.empty() && !is_plain_)) {
       if (is_plain_ && !std::exchange(has_met_bytes_, true))
         how_.remark(
             R"(Some strings are no plain text, and are written as {"base64":"..."}. Other programs take that literally.)");

@@ -63,7 +63,8 @@ class MeaningComparison {
       first(change_.reshaped, place(path) + " has another type");
     if (before.has_fields() && now.has_fields()) return fields(before, now, path);
     if (family_of(before) != family_of(now)) return;
-    if (before.is_integer() && (now.least() > before.least() || now.largest() < before.largest()))
+    const bool is_coarser = before.scale && now.scale && *now.scale < *before.scale;
+    if (before.is_integer() && (is_coarser || now.least() > before.least() || now.largest() < before.largest()))
       change_.narrowed.emplace(&before, &now);
     if ((before.is_multi || before.kind == "list") && !now.is_multi && (now.kind == "set" || now.kind == "map"))
       first(change_.conflict, place(path) + " can no longer have a key several times");

@@ -118,7 +118,8 @@ class JsonEncoder {
       // Clients and exports from the time when this was a plain integer count its units.
       if (number.value_or(0) == 0 || scalar.type().scale == 0U) return holds(scalar.read(digits, *out_));
       return misfit(fmt::format(
-          R"(may be an amount or a count of the smallest unit. Write the amount as a string, such as "{}")", digits));
+          R"(may be an amount or a count of the smallest unit. Write the amount with its decimal point, such as "{}.0")",
+          digits));
     }
     if (number && scalar.is_floating())
       return *number < 0 ? out_->integer(static_cast<std::int64_t>(*number))
@@ -288,7 +289,7 @@ Result<Bytes> encode_word(const detail::TypeTree& type, std::string_view word, c
     const std::string subject = source.subject.empty() ? fmt::format("argument {},", source.number)
                                                        : fmt::format("{} must be JSON:", source.subject);
     return fail(Errc::invalid_argument, fmt::format("{} {}", subject, parsed.error().message()), parsed.error());
-  } else if (scalar.kind() == Scalar::Kind::decimal || scalar.kind() == Scalar::Kind::uuid) {
+  } else if (scalar.kind() == Scalar::Kind::uuid) {
     is_json = parsed && !parsed->is_number();
   }
   return is_json ? encode_json(type, *parsed, source) : encode_json(type, JsonView(json(word)), source);

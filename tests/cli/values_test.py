@@ -52,8 +52,9 @@ class Values(RowsCase):
         self.output('call', 'bill', text)
         with self.to.redis() as redis:
             redis.ask('bill', text)
-            self.assertIn(b'24.00', redis.ask('twice', 12, 0))
-            self.assertIn(b'32 bits', redis.ask('twice', 12, '1e39'))
+            self.assertIn(b'24.00', redis.ask('twice', '12.0', 0))
+            self.assertIn(b'smallest unit', redis.ask('twice', 1250, 0))
+            self.assertIn(b'32 bits', redis.ask('twice', 0, '1e39'))
             self.assertIn(b'must be a date', redis.ask('bill', '[null,null,20261399]'))
         self.output('put', 'bills', 4, text)
         self.load('bills', json.dumps({'id': 5, **BILL}))
@@ -62,7 +63,7 @@ class Values(RowsCase):
         self.assertEqual(json.loads(self.output('query', '--readable', 'same', text)), BILL)
         self.assertIn(b'{"total":"12.50","state":1,"due":20260201,"at":1769940000000000,"delay":-60,"ref":[18,',
                       self.output('get', 'bills', 1))
-        self.assertEqual(self.output('call', 'twice', 12, 0), b'"24.00"\n')
+        self.assertEqual(self.output('call', 'twice', '12.0', 0), b'"24.00"\n')
         self.assertEqual(self.to.http('POST', '/commands/twice', '[1.25, 0]')[1], '{"result":"2.50"}\n')
         self.assertIn('state:optional(u8{0=open;1=paid', self.get('/schema')['tables'][0]['meanings']['row'])
         row = self.get('/openapi.json?typed&readable')['components']['schemas']['table_samples_row']['properties']
@@ -91,7 +92,7 @@ class Values(RowsCase):
     def test_an_impossible_value_is_refused_unless_it_is_marked_as_stored(self):
         self.assertIn('stored:20261399', self.to.http('POST', '/commands/bill', '{"due":20261399}')[1])
         self.assertIn(b'stored:3', self.verb('put', 'bills', 1, '{"state":3}').stderr)
-        self.assertIn(b'must be a date', self.verb('put', 'rates', '[1,20261399]', 5).stderr)
+        self.assertIn(b'must be a date', self.verb('put', 'rates', '[1,20261399]', 0).stderr)
         odd = {'state': 'stored:3', 'due': 'stored:20261399'}
         self.output('put', 'bills', 1, json.dumps(odd))
         self.assertIn('is no date', self.remarks('bills', self.output('export', 'bills').decode()))
@@ -103,7 +104,7 @@ class Values(RowsCase):
         self.assertEqual(self.output('ls', 'rates', 'paid'), b'[1,20260201]  "12.00"\n')
         self.assertIn('--number-from', self.refused('bills', 'total\n0.12\n12\n'))
         self.load('bills', 'total\n0.12\n12\n', '--number-from', 7)
-        self.assertEqual([row['key'] for row in self.get('/tables/bills?typed&index=by_total&key=12')['rows']], [8])
+        self.assertEqual([row['key'] for row in self.get('/tables/bills?typed&index=by_total&key=12.0')['rows']], [8])
         stops = 'stops', 'trip,stop,value\na/b,1,x\n', '--key-column', 'trip,stop'
         self.assertIn('--key-separator', self.refused(*stops))
         self.load(*stops, '--key-separator', ':')
@@ -111,7 +112,7 @@ class Values(RowsCase):
 
     def test_the_notations_of_other_programs_need_no_option(self):
         for file, wanted in (
-                (f'id,ref,total,state\n1,{REF},12.00,paid', {'ref': REF, 'total': '12.00', 'state': 'paid'}),
+                (f'id,ref,total,state\n1,{REF},12.00,Paid', {'ref': REF, 'total': '12.00', 'state': 'paid'}),
                 ('id,delay\n1,-1 days +23:59:00', {'delay': '-PT1M'}),
                 ('id;total;level\n1;12,50;1.25', {'total': '12.50', 'level': 1.25}),
                 ('id;tags;image\n1;{a,"b, \\"c"};\\x00ff', {'tags': ['a', 'b, "c'], 'image': [0, 255]}),
@@ -123,6 +124,7 @@ class Values(RowsCase):
 
     def test_a_refusal_names_the_option_that_gives_the_right_row(self):
         notes = '--columns id,note'
+        earlier_export = f'key,{",".join(BILL)}\r\n1,1250' + ',' * 10
         for file, options, remedy, wanted in (
                 ('1\t\\N', notes, POSTGRES, {}),
                 ('1\ta\\\\b\\nc', notes, POSTGRES, {'note': 'a\\b\nc'}),
@@ -134,6 +136,9 @@ class Values(RowsCase):
                 ('2|Low\n1|"Heroes"', notes, '--quotes no', {'note': '"Heroes"'}),
                 ('2|Low\n1|"Heroes"', notes, '--quotes yes', {'note': 'Heroes'}),
                 ('id|note\n1|"Untitled\n2|12"', '', '--quotes no', {'note': '"Untitled'}),
+                (earlier_export, '', '--minor-units total', {'total': '12.50'}),
+                (earlier_export, '', '--decimal .', {'total': '1250.00'}),
+                ('id,total\n1,"1,250"', '--format plain-csv', '--decimal ,', {'total': '1.25'}),
                 ('id,count\n1,NA', '', '--null NA', {}),
                 ('id,at\n1,1769940000', '', '--time-unit at=s', {'at': AT}),
                 ('[{"id":1,"at":1769940000000}]', '', '--time-unit ms', {'at': AT}),
@@ -148,6 +153,7 @@ class Values(RowsCase):
         for file, usual, remedy, other in (
                 ('id\tnote\n1\t\\N', {'note': '\\N'}, '--null \\N', {}),
                 ('id\tnote\n1\tC:\\new', {'note': 'C:\\new'}, POSTGRES, {'note': 'C:\new'}),
+                ('id,total\n1,1250', {'total': '1250.00'}, '--minor-units total', {'total': '12.50'}),
                 ('id,note\n1,""', {}, '--format plain-csv', {'note': ''}),
                 ('id,note\n1,\\x41', {'note': '\\x41'}, '--hex note', {'note': 'A'}),
                 ('{"id":1,"delay":60000}', {'delay': 'PT16H40M'}, '--time-unit ms', {'delay': 'PT1M'}),
@@ -161,6 +167,9 @@ class Values(RowsCase):
         for file, note in ('1,""', None), ('1|"a"', 'a'), ('1\tC:\\new\n2\tC:\\Users', 'C:\\new'):
             self.assertIn('Warning', self.remarks('bills', file, '--columns id,note'))
             self.assertEqual(self.bill().get('note'), note)
+        self.assertIn('--minor-units', self.refused('bills', 'id,total\n1,12.00', '--minor-units', 'total'))
+        self.remarks('bills', 'id\tnote\n1\t{"base64":"QQ=="}', POSTGRES)
+        self.assertEqual(self.bill(), {'note': '{"base64":"QQ=="}'})
         self.assertIn('Decimal<2>', self.remarks('bills', 'id,count\n1,12.00'))
         self.assertIn('no enumerator', self.remarks('bills', 'id,state\n1,99'))
         self.assertIn('no such column', self.refused('bills', 'id,at\n1,5', '--time-unit', 'att=s'))

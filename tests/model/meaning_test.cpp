@@ -76,10 +76,12 @@ TEST_CASE("an integer may become a decimal, whose scale then changes only throug
   CHECK_SAYS(db.open(storing(Mills())), "from a decimal with 2 places to a decimal with 3 places");
   static constexpr auto finer = model::layout(
       "finer", [](Cents old) { return old.rescaled<3>(); }, [](Mills now) { return now.rescaled<2>(); });
-  REQUIRE_OK(db.open(storing(Mills(), finer)));
+  REQUIRE_OK(db.open(storing(Mills::from_units(1234), finer)));
+  CHECK_SAYS(db.call(0, store), "the number 1.234 in the row 1 of rows does not fit the stored type Decimal<2>");
   REQUIRE_OK(db.migrate(0));
   const auto rows = model::table<int, Mills>("rows", finer);
   CHECK(rows(db.txn()).at(1).text() == "12.500");
+  REQUIRE_OK(db.call(0, store));
 }
 
 TEST_CASE("moved alternatives, moved enumerators of keys, and containers that would merge keys are refused") {

@@ -12,6 +12,7 @@
 #include "cli/common/table.hpp"
 #include "cli/common/values.hpp"
 #include "flotilla/model/functions.hpp"
+#include "flotilla/model/import.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "flotilla/standard.hpp"
 
@@ -86,7 +87,8 @@ int create_named_token(Client& client, const TokenWords& words) {
       print(stderr, fmt::format("warning: {} grants tables as well as consumers. --consume grants only consumers\n",
                                 in_quotes(name)));
   }
-  if (const auto known = model::functions_of(client)) {
+  if (auto known = model::functions_of(client)) {
+    known->commands.push_back({std::string(detail::sequences_import)});  // which no list shows
     const std::string which = words.connection.token.empty() ? " of this program" : " that your own token may call";
     warn_of_unknown(words.rights.commands, known->commands, "command" + which);
     warn_of_unknown(words.rights.queries, known->queries, "query" + which);

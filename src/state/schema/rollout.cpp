@@ -9,6 +9,7 @@
 #include "base/log_sink.hpp"
 #include "encoding/meaning.hpp"
 #include "encoding/type_tree.hpp"
+#include "flotilla/model/decimal.hpp"
 #include "state/schema/fit.hpp"
 #include "state/values/row_errors.hpp"
 
@@ -20,7 +21,7 @@ std::set<const TypeTree*> widened_by_all(const Programs& voters, const detail::T
                                          const detail::FormatDeclaration* format, const TypeTree& stored) {
   while (format != &table.formats.back() && voters.all_have_layout(table.name, format[1].layout)) ++format;
   std::set<const TypeTree*> integers;
-  const TypeTree common = TypeTree::parse(format->row_type).value_or(TypeTree());
+  const TypeTree common = TypeTree::parse(format->row_meaning).value_or(TypeTree());
   const encoding::MeaningChange change = encoding::compare_meanings(common, stored, {});
   for (const auto& [wide, narrow] : change.narrowed) integers.insert(narrow);
   return integers;
@@ -87,7 +88,7 @@ bool guard_numbers(detail::WriteTxnState& command, std::string_view table, const
   const auto& declared = *find_table(detail::Declarations::of(*command.program().commands), table);
   const auto* const format =
       stored == nullptr ? &declared.formats.front() : find_format(declared, stored->format.layout);
-  const auto own = TypeTree::parse(declared.formats.back().row_type), old = TypeTree::parse(format->row_type);
+  const auto own = TypeTree::parse(declared.formats.back().row_meaning), old = TypeTree::parse(format->row_meaning);
   if (!own || !old) return false;
   const encoding::MeaningChange change = encoding::compare_meanings(*own, *old, {});
   std::string cut;
@@ -95,9 +96,12 @@ bool guard_numbers(detail::WriteTxnState& command, std::string_view table, const
     const auto at = change.narrowed.find(&place);
     if (at == change.narrowed.end()) return;
     const TypeTree& narrow = *at->second;
-    if (number >= narrow.least() && std::cmp_less_equal(number, narrow.largest())) return;
-    cut = fmt::format("the number {} in the row {} of {} does not fit the stored type {}{}", number,
-                      key_text(declared.key_type, key), table, narrow.kind, narrow.number);
+    const unsigned places = place.scale.value_or(0), kept = std::min(places, narrow.scale.value_or(places));
+    const bool is_rounded = number % detail::power_of_ten(places - kept) != 0;
+    if (!is_rounded && number >= narrow.least() && std::cmp_less_equal(number, narrow.largest())) return;
+    cut = fmt::format("the number {} in the row {} of {} does not fit the stored type {}",
+                      detail::decimal_text(number, places), key_text(declared.key_type, key), table,
+                      is_rounded ? fmt::format("Decimal<{}>", kept) : narrow.kind + narrow.number);
     if (!command.is_strict() || !widened_by_all(voters, declared, format, *old).contains(&narrow)) return;
     command.came_too_early();
     throw not_ready_error(table, {}, cut + ". Call DB::migrate(), which widens it");

@@ -27,7 +27,7 @@ std::string this_platform() {
 }
 
 bool widens(const detail::FormatDeclaration& old, const detail::FormatDeclaration& format) {
-  const auto narrow = detail::TypeTree::parse(old.row_type), wide = detail::TypeTree::parse(format.row_type);
+  const auto narrow = detail::TypeTree::parse(old.row_meaning), wide = detail::TypeTree::parse(format.row_meaning);
   return narrow && wide && !encoding::compare_meanings(*wide, *narrow, {}).narrowed.empty();
 }
 
