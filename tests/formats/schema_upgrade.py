@@ -313,17 +313,16 @@ class Rules(Case):
 class SortedRuns(Case):
     def begin_building(self, release):
         """Returns a member whose build of by_name has begun, and advances very slowly."""
-        member = self.add(release('first'), '--bootstrap')
+        member = self.add(release('first'))
         member.wait()
         member.run('call', 'fill', ROWS)
         member.run('call', 'tick')
-
-        def migrate(pace):
-            attempt(member, 'migrate', '--rows-per-second', pace, '--timeout', '1ms')
-        migrate(4000)
-        wait_until('the table is recorded', lambda: member.status()['steps'][0]['kind'] == 'index')
-        migrate(2)
-        wait_until('the build runs', lambda: member.status()['steps'][0]['state'] == 'running')
+        for pace in '200', '1':
+            words = member.program.path, 'migrate', '-c', member.address, '--rows-per-second', pace
+            with subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as caller:
+                is_building = any('by_name' in progress for progress in caller.stderr)
+                caller.kill()
+            self.assertTrue(is_building)
         return member
 
     def finish(self, member):

@@ -41,6 +41,8 @@ struct Edit {
   bool changes_writes = false;
   bool suspends_indexes = false;  ///< the indexes may be unavailable until the migration has ended
   bool destroys = false;          ///< its step discards data, so it must wait for those that can fail
+  /// It may refuse writes until its step. The former program cannot tell which, so it replays none of them.
+  bool widens = false;
 };
 
 /// How far an edit has come. The numbers are positions in Feature::versions.

@@ -29,8 +29,8 @@ class Sales final : public TablePart {
     add({.name = "rename it again", .after = "rename with was", .changes_writes = true},
         sales<int>("sales_3", model::was("sales_2")));
     add({"retype the key", "first", wrong, {"keys", "was"}, {"widen the key", "convert the key"}}, sales<Id>("sales"));
-    add({"widen the key"}, sales<Id>("sales_2", model::was<int>("sales")));
-    add({"convert the key"}, sales<std::string>("sales_2", model::was("sales", up, down)));
+    add({.name = "widen the key", .widens = true}, sales<Id>("sales_2", model::was<int>("sales")));
+    add({.name = "convert the key", .widens = true}, sales<std::string>("sales_2", model::was("sales", up, down)));
     verbs.push_back({"write_large", 3, [this](World& world) { write_large(world); }});
   }
 

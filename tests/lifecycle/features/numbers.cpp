@@ -21,8 +21,10 @@ class Accounts final : public TablePart {
     add({}, code_of<Id, Narrow>("accounts"));
     add({"widen a field", "first", Verdict::wrong, {"cents", "layout"}, {"widen by functions", "widen by names"}},
         code_of<Id, Wide>("accounts"));
-    add({"widen by functions"}, code_of<Id, Wide>("accounts", model::layout("wider", up, down)));
-    add({"widen by names"}, code_of<Id, Wide>("accounts", model::layout<Narrow, Wide>("wider")));
+    add({.name = "widen by functions", .widens = true},
+        code_of<Id, Wide>("accounts", model::layout("wider", up, down)));
+    add({.name = "widen by names", .widens = true},
+        code_of<Id, Wide>("accounts", model::layout<Narrow, Wide>("wider")));
     verbs.push_back({"write_large", 8, [this](World& world) { write_large(world); }});
     expected.emplace_back("large numbers");
   }
