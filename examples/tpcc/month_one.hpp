@@ -25,7 +25,8 @@ struct Schema : Tables {
   static constexpr auto remarks = &Customer::data;  ///< lets the transactions of both months name this field
   static constexpr auto by_name =
       model::index("by_name", &CustomerKey::w, &CustomerKey::d, &Customer::last, &Customer::first);
-  static constexpr auto customers = model::table<CustomerKey, Customer>("customer", of_district, by_name);
+  static constexpr auto customers =
+      model::table<CustomerKey, Customer>("customer", of_district, by_name);  // a_customer stands for this table
 };
 
 }  // namespace tpcc::month_one

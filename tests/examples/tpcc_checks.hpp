@@ -42,7 +42,12 @@ inline void check_indexes_against_new_ones(const flotilla::ReadTxn& txn) {
   for (const auto& row : Schema::customers(txn).all()) customers.push_back(row);
   for (const auto& row : Schema::orders(txn).all()) orders.push_back(row);
   flotilla::Commands commands;
+  commands.add(Schema::warehouses, Schema::districts);
   commands.add(Schema::customers, Schema::orders).add(copy, [&](flotilla::WriteTxn& to) {
+    for (const auto& [key, row] : customers) {
+      Schema::warehouses(to).insert(key.w, {});
+      Schema::districts(to).insert({key.w, key.d}, {});
+    }
     for (const auto& [key, row] : customers) Schema::customers(to).put(key, row);
     for (const auto& [key, row] : orders) Schema::orders(to).put(key, row);
   });
