@@ -214,6 +214,8 @@ asio::awaitable<void> Exchange::send(const Error& error) {
   if (error == Errc::unknown_command && !reads()) {
     if (target.first == "commands") {
       reply.result(beast::status::not_found);
+    } else if (target.first == "sql") {
+      reply.result(beast::status::not_implemented);
     } else if (detail::cause_of(error).has(detail::Cause::unregistered)) {
       reply = make_reply(
           Error(error.code(),
