@@ -590,7 +590,7 @@ struct detail::ClientAccess {
 };
 
 Result<model::Functions> model::functions_of(Client& client) {
-  return decode<Functions>(ask(detail::ClientAccess::impl_of(client), client::Ask::functions, {}, CallOptions()));
+  return decode<Functions>(ask(detail::ClientAccess::impl_of(client), client::Ask::functions, "\1", CallOptions()));
 }
 
 Result<std::vector<std::string>> client::tables_with_duplicates(Client& client) {

@@ -64,6 +64,7 @@ void visit_fields(T& function, Visit&& visit) {
   visit("parameters", function.parameters);
   visit("result", function.result);
   visit("shape", function.shape);
+  if (std::is_const_v<T> && function.parameter_meanings.empty() && function.result_meaning.empty()) return;
   visit("parameter_meanings", function.parameter_meanings);
   visit("result_meaning", function.result_meaning);
 }
@@ -72,7 +73,7 @@ template <Is<model::Functions> T, class Visit>
 void visit_fields(T& functions, Visit&& visit) {
   visit("commands", functions.commands);
   visit("queries", functions.queries);
-  visit("entry_bytes_max", functions.entry_bytes_max);
+  if (!std::is_const_v<T> || functions.entry_bytes_max != 0) visit("entry_bytes_max", functions.entry_bytes_max);
 }
 
 template <Is<Status::Step> T, class Visit>

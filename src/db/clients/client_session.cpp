@@ -32,6 +32,14 @@
 namespace flotilla::db {
 namespace {
 
+model::Functions as_in_release_1_1(model::Functions all) {
+  all.entry_bytes_max = 0;
+  for (auto* functions : {&all.commands, &all.queries}) {
+    for (model::Function& one : *functions) one.parameter_meanings.clear(), one.result_meaning.clear();
+  }
+  return all;
+}
+
 using client::Ask;
 using Right = detail::Permission::Kind;
 
@@ -355,7 +363,9 @@ void ClientSession::serve(const Request& request, Ask ask, Decoder& in) {
     case Ask::query:
     case Ask::live_query: run_query(request, in, ask == Ask::live_query); break;
     case Ask::functions:
-      answer(request, db_.queries().describe(caller_).map([](const auto& all) { return client::encode_record(all); }));
+      answer(request, db_.queries().describe(caller_).map([&in](const model::Functions& all) {
+        return client::encode_record(in.done() ? as_in_release_1_1(all) : all);
+      }));
       break;
     case Ask::events: consume(request, in); break;
     case Ask::status: answer(request, client::encode_record(db_.status())); break;

@@ -132,7 +132,8 @@ TEST_CASE("a typed command gets numbers, structures and bytes as they were writt
   HttpServer server;
   CHECK(has(server.ask("POST", "/commands/add", "[30, 12]"), R"({"result":42})"));
   CHECK(has(server.ask("POST", "/commands/add", "[9007199254740993, 0]"), R"({"result":9007199254740993})"));
-  CHECK(status_of(server.ask("POST", "/commands/add", R"(["5", 12])")) == 400);
+  CHECK(has(server.ask("POST", "/commands/add", R"(["9007199254740993", 0])"), R"({"result":9007199254740993})"));
+  CHECK(status_of(server.ask("POST", "/commands/add", R"(["5.5", 12])")) == 400);
   CHECK(status_of(server.ask("POST", "/commands/add?types", "[30, 12]")) == 400);
   CHECK(
       has(server.ask("POST", "/commands/order", R"([{"item":{"base64":"/w=="},"count":3,"price":1.5},["urgent","x"]])"),
