@@ -18,11 +18,9 @@ struct Request {
 /// Its functions may throw, which ends the statement.
 class Receiver {
  public:
+  virtual ~Receiver() = default;
   virtual void begin(Prepared& prepared) = 0;
   virtual void add(sqlite3_stmt* row, Budget& budget) = 0;
-
- protected:
-  ~Receiver() = default;
 };
 
 /// Takes a connection from those that the database keeps. After an error, the receiver may have got some rows.
