@@ -36,13 +36,17 @@ class IndexComparison {
                   const state::StoredIndex& index, const detail::IndexDeclaration* declared)
       : rows_(std::move(rows)), pairs_(std::move(pairs)), table_(table), index_(index), declared_(declared) {}
 
+  /// Adds the runs of a sorted build.
+  void include(state::StoredTree waiting) { waiting_.emplace(std::move(waiting)); }
+
   /// Returns what is wrong with the index; empty if nothing is.
   Result<std::string> run() {
     const bool has_sums = declared_ != nullptr || index_.has_one_per_row;
-    each(pairs_, &IndexComparison::add_pair);
+    each_entry(&IndexComparison::add_pair);
     if (has_sums) each(rows_, &IndexComparison::subtract_row);
-    if (!has_sums || sum_ != 0) each(pairs_, &IndexComparison::find_row);
-    if (declared_ != nullptr && sum_ != 0 && !index_.is_log_structured) each(rows_, &IndexComparison::find_pairs);
+    if (!has_sums || sum_ != 0) each_entry(&IndexComparison::find_row);
+    if (declared_ != nullptr && sum_ != 0 && !index_.is_log_structured && !waiting_)
+      each(rows_, &IndexComparison::find_pairs);
     if (error_) return fail(*error_);
     if (problem_.empty() && has_sums && sum_ != 0) return std::string("lacks a row, or has one twice");
     return problem_;
@@ -51,12 +55,17 @@ class IndexComparison {
 
  private:
   using Entries = std::vector<std::pair<Bytes, Bytes>>;
+  using Check = void (IndexComparison::*)(std::string_view, std::string_view);
 
   bool is_over() const { return error_ || !problem_.empty(); }
-  void each(state::StoredTree& tree, void (IndexComparison::*check)(std::string_view, std::string_view)) {
+  void each_entry(Check check) {
+    each(pairs_, check, index_.is_log_structured.has_value());
+    if (waiting_) each(*waiting_, check, true);
+  }
+  void each(state::StoredTree& tree, Check check, bool has_runs = false) {
     if (is_over()) return;
     const auto read = tree.each([&](std::string_view key, std::string_view value) {
-      if (&tree != &pairs_ || !index_.is_log_structured) {
+      if (!has_runs) {
         (this->*check)(key, value);
       } else if (key != state::runs::manifest_key) {
         const state::runs::Chunk chunk(value);
@@ -124,6 +133,7 @@ class IndexComparison {
 
   state::StoredTree rows_;
   state::StoredTree pairs_;
+  std::optional<state::StoredTree> waiting_;
   const state::StoredTable& table_;
   const state::StoredIndex& index_;
   const detail::IndexDeclaration* const declared_;
@@ -169,13 +179,14 @@ Result<std::vector<ExaminedIndex>> examine_indexes(files::File& file, const stat
     const detail::TableDeclaration* const table = state::find_table(detail::Declarations::of(commands), name);
     const bool fits = table != nullptr && !state::misfit_of(*table, stored);
     for (const state::StoredIndex& index : stored.indexes) {
-      if (index.phase == state::StoredIndex::Phase::removing || content.schema->notes().sorts(name, index.name))
-        continue;
+      if (index.phase == state::StoredIndex::Phase::removing) continue;
       const detail::IndexDeclaration* declared = fits ? state::find_index(*table, index.name) : nullptr;
       if (declared != nullptr && !declared->add_keys) declared = nullptr;
       const std::string own = index_table(name, index.name);
       IndexComparison comparison(tree_named(file, content, name), tree_named(file, content, own), stored, index,
                                  declared);
+      if (content.schema->notes().sorts(name, index.name))
+        comparison.include(tree_named(file, content, std::string(state::sorting_table)));
       const auto problem = comparison.run();
       if (!problem) return fail(problem.error());
       examined.push_back({own, declared != nullptr,

@@ -205,7 +205,7 @@ class Corrections(AdminCase):
         for key in 5000, 5001:
             self.call(member, 'save', key, ['mail7', 'Oslo', []])
         self.restart(member, correctable('indexes'))
-        self.assertRegex(self.refused(member, 'migrate'), '7 and 5000 of users.*`flotilla put` or `flotilla del`')
+        self.assertRegex(self.refused(member, 'migrate'), '5000 and 5001 of users.*`flotilla put` or `flotilla del`')
         self.ask(member, 'put', 'users', 5000, user('other', 'Oslo'))
         self.assertIn('7 and 5001 of users', self.refused(member, 'migrate'))
         self.ask(member, 'del', 'users', 5001)

@@ -119,11 +119,12 @@ class Steps(SchemaCase):
         self.ask(member, 'backup', self.files / 'backup')
         self.write(member, 'later')
         member.close()
-        log = self.program.run('log', member.directory, '--command', '__schema')
-        begun = re.search(r'(\d+) .* __schema: begin to build the index users.by_city, at 4000 rows', log)[1]
-        piece = re.search(rf'(\d+) .* __schema: continue the step of users that entry {begun} has begun\n', log)[1]
+        log = ''.join(self.program.run('log', member.directory, '--command', name)
+                      for name in ('__schema', '__schema_1.2'))
+        begun = re.search(r'(\d+) .*_1.2: begin to build the index users.by_city, at the default pace', log)[1]
+        piece = re.search(rf'(\d+) .* __schema: continue the step of users that entry {begun} has begun', log)[1]
         self.assertRegex(application('indexes').run('explain', member.directory, piece),
-                         r'(?s)step +continue the step of users.*"users.by_city": put')
+                         r'(?s)step +continue the step of users.*"flotilla:sorting": put')
         explained = self.program.attempt('explain', member.directory, begun)
         self.assertRegex(explained.stdout, 'step +begin to build the index users.by_city')
         self.assertIn('Use a program that has all commands', explained.stderr)
