@@ -255,12 +255,13 @@ class Piece {
   bool read_entries(bool is_unique, runs::Entries& entries) {
     const auto& add_keys = find_index(declared(), step_.name)->add_keys;
     std::vector<Bytes> keys;
+    Bytes entry, value;
     return scan([&](std::string_view key, std::string_view row) {
       keys.clear();
       call(key, "cannot be indexed", [&] { add_keys(key, row, keys); });
       spend(keys.size() - std::min<std::size_t>(keys.size(), 1));
-      for (Bytes& one : keys) {
-        const auto [entry, value] = index_entry(is_unique, std::move(one), key);
+      for (const Bytes& one : keys) {
+        std::tie(entry, value) = index_entry(is_unique, std::move(entry.assign(one)), key);  // keeps its memory
         entries.add(entry, value);
         if (entry.size() > key_bytes_max)
           note_failure(long_entry_error(name_, step_.name, text_of(key), entry.size()).what());

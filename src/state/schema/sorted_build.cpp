@@ -1,5 +1,6 @@
 #include "state/schema/sorted_build.hpp"
 
+#include <algorithm>
 #include <stdexcept>
 
 #include "state/runs/run_set.hpp"
@@ -9,8 +10,10 @@
 namespace flotilla::state {
 namespace {
 
-/// Only commands that change an indexed field search these runs, so there may be many. It is part of the format.
-constexpr std::size_t build_fan_in = 16;
+/// Each piece that merges runs rewrites a chunk of each, so only large pieces can afford many. This is part of the format.
+std::size_t fan_in_for(std::size_t entries) {
+  return std::clamp<std::size_t>(entries / 256, 16, 128);
+}
 
 }  // namespace
 
@@ -55,7 +58,7 @@ SortedBuild::Conflict SortedBuild::change_runs(const Change& change) {
 }
 
 SortedBuild::Conflict SortedBuild::collect(runs::Entries& entries) {
-  return change_runs([&](runs::RunSet& runs) { runs.add(entries.sorted(), build_fan_in); });
+  return change_runs([&](runs::RunSet& runs) { runs.add(entries.sorted(), fan_in_for(entries.size())); });
 }
 
 SortedBuild::Conflict SortedBuild::append_to(WriteTable index, bool is_unique, std::uint64_t count,
