@@ -117,11 +117,11 @@ Misreading misread_unrecorded(const ReadTxn& txn, const Reading& recorded, const
   return found ? Misreading(*found + ". Start a program that has it") : std::nullopt;
 }
 
+}  // namespace
+
 std::string rename_warning(const std::string& rename) {
   return rename + ", which takes over its stored values. If it means something else, go back to the previous program";
 }
-
-}  // namespace
 
 TableChange change_of(const detail::TableDeclaration& table, const StoredTable& stored, const SchemaNotes& notes) {
   TableChange all;

@@ -31,4 +31,7 @@ std::optional<std::string> misread_rows(const ReadTxn& txn, const detail::Declar
 std::optional<std::string> misread_timers(const ReadTxn& txn, const Commands& commands, const ProgramNotes& writer,
                                           const ProgramNotes& own, std::vector<std::string>& warnings);
 
+/// The line in the log for one of TableChange::renames.
+std::string rename_warning(const std::string& rename);
+
 }  // namespace flotilla::state

@@ -9,6 +9,7 @@
 
 #include "base/command_label.hpp"
 #include "base/declarations.hpp"
+#include "base/log_sink.hpp"
 #include "flotilla/db.hpp"
 #include "flotilla/encoding.hpp"
 #include "state/schema/beginning.hpp"
@@ -68,8 +69,13 @@ Result<Bytes> begin_step(WriteTxn& txn, const StepRequest& request, const StepDe
   if (!*begun) return Bytes(details != nullptr && table.step ? table_is_busy : "");
   stop_if(misfit_of(running_program(), request.table, table));
   if (table.is_moving()) stop_if(misfit_of(running_program(), request.name, stored_table(request.name)));
-  if (const auto* const declared = details == nullptr ? nullptr : find_table(running_program(), request.table))
-    stop_if(change_of(*declared, table, stored_notes()).conflict);
+  if (const auto* const declared = details == nullptr ? nullptr : find_table(running_program(), request.table)) {
+    const TableChange change = change_of(*declared, table, stored_notes());
+    stop_if(change.conflict);
+    // A member that was behind did not have these names at its start.
+    for (const std::string& rename : change.renames)
+      log_line(*detail::running_command.state->program().log_sink, LogLevel::warning, "{}", rename_warning(rename));
+  }
   const std::uint64_t index = txn.index().value;
   const bool is_new = table.step && std::exchange(table.step->begun_by, index) == 0;
   Pace pace{request.table, index, request.rows_per_second, index, txn.time().time_since_epoch().count()};
