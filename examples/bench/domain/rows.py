@@ -52,9 +52,12 @@ def index(row: Row) -> None:
 def index_loaded(row: Row) -> None:
     rows = row.options.indexed
     for name, filled in row.start(row.both(Program('on_index', rows))).items():
-        alone = Work('visit', rows // (2 if name == 'buffer' else 20), 64)
+        # A shorter turn would spend a larger share on its last checkpoint.
+        building = Work('visit_during_index', 0, 64)
+        trial = row.on_copy(filled, building)
+        alone = Work('visit', round(trial.rate * trial.seconds), 64)
         row.turns(f'{name}: updates, 64 in flight, while an index on {rows:,} rows is built at the default pace',
-                  {'no build': alone, 'building': Work('visit_during_index', 0, 64)},
+                  {'no build': alone, 'building': building},
                   lambda work: row.on_copy(filled, work, is_checked=work is not alone))
 
 
