@@ -63,6 +63,8 @@ def check_golden(program, directory):
     with tarfile.open(GOLDEN) as archive:
         archive.extractall(directory)
     expected = json.loads((directory / 'expected.json').read_text())
+    for listed in expected['stored'][0]:
+        listed.setdefault('sql', False)  # no stored token gains this right
     for verb, source in ('restore', 'backup'), ('replay', 'data'):  # a replay also compares the digests
         program.run(verb, directory / source, directory / verb)
         with Member(program, directory / verb) as member:
@@ -118,6 +120,7 @@ def check_beside_1_1(old, new, directory):
         restart(voter, new)
         voter.kill()
         plain, *newer = make_tokens(first)
+        newer.insert(0, first.run('token', 'create', 'analyst', '--sql', '--write', 't'))
         brief = first.run('token', 'create', 'brief', '--read', 't', '--lifetime', '2s')
         restart(voter, old)
         for leader in voter, first:
