@@ -176,7 +176,8 @@ def groups_of(runs: list[Run], likeness: Callable[[Run], list[str]]) -> list[lis
     groups: dict[tuple[str, ...], list[Run]] = {}
     for run in runs:
         is_usual = configurations(str((ROOT / run.file).parent)) == configurations(str(ROOT))
-        joins = is_usual and run.inputs and len(run.commands) == 1 and run.file.endswith("pp")
+        is_stand_in = Path(run.file).name.startswith("no_")  # it defines the functions of an optional part again
+        joins = is_usual and not is_stand_in and run.inputs and len(run.commands) == 1 and run.file.endswith("pp")
         groups.setdefault((*run.options, *run.flags, *likeness(run)) if joins else (run.file,), []).append(run)
     return sorted(groups.values(), key=lambda group: -len(group))
 
