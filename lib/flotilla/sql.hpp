@@ -31,7 +31,7 @@ namespace flotilla::sql {
 struct Blob {
   Bytes bytes;
 
-  friend auto operator<=>(const Blob&, const Blob&) = default;
+  friend auto operator<=>(const Blob&, const Blob&) = default;  // NOLINT(modernize-use-nullptr)
 };
 /// The first alternative is NULL.
 using Value = std::variant<std::monostate, std::int64_t, double, std::string, Blob>;
