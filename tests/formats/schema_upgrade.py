@@ -237,7 +237,8 @@ class NewEntries(Case):
         leader, learner = self.with_old_learner()
         restart(leader, new('moved'))
         leader.run('migrate')
-        wait_until('the learner says why it cannot go on', lambda: 'customers' in learner.log.read_text())
+        causes = 'format 7', 'customers'  # for a snapshot from during the move, and for a later one
+        wait_until('the learner says why it cannot go on', lambda: any(map(learner.log.read_text().count, causes)))
         self.check_never_diverged(learner)
         restart(learner, new('moved'), Member.kill)
         self.assertEqual(len(self.check_agreement()['tables']['customers']), ROWS)
