@@ -32,7 +32,7 @@ constexpr const char* usage = R"(usage: tpcc --data DIR [FLAG VALUE]...
   --warehouses N, --items N, --customers N
                          the size of a new database (2, 100000, and 3000 per district)
   --pause N              milliseconds between two transactions (0)
-  --rows-per-second N    the pace of a migration beside the workload (4000)
+  --rows-per-second N    the pace of a migration beside the workload (adaptive)
   --listen HOST:PORT     the address of this member
   --cluster HOST:PORT    once for each member, this one included
 )";
