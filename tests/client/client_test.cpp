@@ -201,8 +201,13 @@ TEST_CASE("many calls of a client are on their way at the same time") {
   Cluster cluster(3);
   Client client = open(all_of(cluster));
   std::vector<std::future<Result<Bytes>>> calls;
-  for (int i = 0; i < 5000; ++i) calls.push_back(client.command("put", {std::to_string(i), "x"}));
-  for (auto& call : calls) CHECK(call.get().has_value());
+  // All deadlines begin now, so any timeout would demand a speed of the machine.
+  const CallOptions no_deadline{.timeout = std::chrono::milliseconds::max()};
+  for (int i = 0; i < 5000; ++i) calls.push_back(client.command("put", {std::to_string(i), "x"}, no_deadline));
+  for (auto& call : calls) {
+    const auto result = call.get();
+    REQUIRE_MESSAGE(result.has_value(), (result ? "" : result.error().message()));
+  }
   Rows rows;
   rows.count_max = 10'000;
   CHECK(client.read("t", rows).value().rows.size() == 5000);

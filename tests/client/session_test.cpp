@@ -122,7 +122,7 @@ TEST_CASE("a long page lets other requests pass, and is still complete") {
   const test::TempDir dir;
   DB db = DB::open({.data_dir = dir / "db", .listen = "127.0.0.1:0", .bootstrap = true, .map_size = 1u << 30}, commands)
               .value();
-  REQUIRE(db.command("fill", {}, {.timeout = 120s}).get());
+  REQUIRE(db.command("fill", {}, {.timeout = std::chrono::milliseconds::max()}).get());
   Rows rows;
   rows.consistency = Consistency::local;
   rows.after.emplace("k", "1599997");  // the member steps over all earlier values

@@ -51,7 +51,8 @@ DB open(const Options& options) {
 /// Leaves several megabytes of unused pages in the database.
 void fill_and_clear(DB& db) {
   std::vector<std::future<Result<Bytes>>> puts;
-  for (int i = 0; i < 2000; ++i) puts.push_back(db.command("fill", {std::to_string(i)}));
+  const CallOptions no_deadline{.timeout = std::chrono::milliseconds::max()};
+  for (int i = 0; i < 2000; ++i) puts.push_back(db.command("fill", {std::to_string(i)}, no_deadline));
   for (auto& put : puts) REQUIRE(put.get());
   REQUIRE(db.command("clear", {}).get());
 }
