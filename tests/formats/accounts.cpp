@@ -20,8 +20,6 @@
 
 using namespace flotilla;
 
-namespace accounts {
-
 enum class Rank : std::uint8_t { reader, writer, admin };
 struct Small {
   std::string name;
@@ -36,11 +34,7 @@ struct Large {
   std::string city;
 };
 
-}  // namespace accounts
-
 namespace {
-
-using namespace accounts;
 
 template <class To, class From>
 To converted(const From& row) {
