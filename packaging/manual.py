@@ -64,7 +64,7 @@ def page() -> Iterator[str]:
     yield f".SH SYNOPSIS\n.B {escaped(usage)}\n.SH DESCRIPTION"
     for paragraph in paragraphs:
         yield from roff(paragraph)
-    yield ".SH VERBS"
+    yield ".SH SUBCOMMANDS"
     for verb in [name for paragraph in paragraphs for name, _ in entries(paragraph) if not name.startswith("-")]:
         summary, usage, details = parse(ask(verb, "--help"))
         yield f".SS {escaped(usage)}\n{escaped(summary[0].upper() + summary[1:])}."

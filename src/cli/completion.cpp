@@ -48,8 +48,8 @@ int run_completion(const CLI::App& app) {
 }  // namespace
 
 void add_completion(Program& program) {
-  program.add<NoWords>("completion", "print a script that lets bash complete verbs and options", completion_details,
-                       [&app = program.app](const NoWords&) { return run_completion(app); });
+  program.add<NoWords>("completion", "print a script that lets bash complete subcommands and options",
+                       completion_details, [&app = program.app](const NoWords&) { return run_completion(app); });
 }
 
 }  // namespace flotilla::cli

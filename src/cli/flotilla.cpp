@@ -36,7 +36,7 @@ class HelpFormatter : public CLI::Formatter {
       // `call` checks itself that it has its argument.
       text += " " + (app->get_prefix_command() ? argument->get_name() : make_option_usage(argument));
     }
-    text += app->get_parent() == nullptr ? " VERB ...\n" : "\n";
+    text += app->get_parent() == nullptr ? " SUBCOMMAND ...\n" : "\n";
     if (!arguments.empty()) text += make_group("Arguments", true, arguments);
     return text + make_group("Options", false, options) + make_subcommands(app, mode) + "\n" + make_footer(app);
   }
@@ -101,9 +101,9 @@ int run(int count, char** words, const Commands& commands) {
   app.set_version_flag("--version", "flotilla " FLOTILLA_VERSION_STRING, "print the version");
   app.require_subcommand(1);
   app.footer(
-      "`flotilla VERB --help` explains a verb.\n\n"
+      "`flotilla SUBCOMMAND --help` explains a subcommand.\n\n"
       "Exit status: 0 done; 1 refused or damaged, the output says why; 64 wrong usage.\n"
-      "Any verb but serve exits with 74 if it cannot write its output.");
+      "Any subcommand but serve exits with 74 if it cannot write its output.");
   Program program{app, commands};
   program.group = "A cluster";
   for (const auto add : {add_serve, add_status, add_top, add_members, add_compare, add_bench}) add(program);
@@ -136,8 +136,8 @@ int run(int count, char** words, const Commands& commands) {
     const std::string verb = verbs.empty() ? "" : " " + verbs.front()->get_name();
     std::string why = error.what();
     if (count > 1 && (verbs.empty() || words[1] != verbs.front()->get_name())) {
-      why = words[1][0] == '-' ? "a verb must come first, and its options after it"
-                               : fmt::format("there is no verb {}", words[1]);
+      why = words[1][0] == '-' ? "a subcommand must come first, and its options after it"
+                               : fmt::format("there is no subcommand {}", words[1]);
     }
     print(stderr, fmt::format("{}\n`flotilla{} --help` explains the usage.\n", why, verb));
     return Exit::wrong_usage;

@@ -111,7 +111,7 @@ TEST_CASE(
 
 TEST_CASE("wrong usage names the wrong word") {
   for (const auto& [arguments, why] :
-       {std::pair("frobnicate", "there is no verb frobnicate"), std::pair("doctor", "DIR is required"),
+       {std::pair("frobnicate", "there is no subcommand frobnicate"), std::pair("doctor", "DIR is required"),
         std::pair("doctor a b", "not expected: b"), std::pair("verify --loudly x", "not expected: --loudly"),
         std::pair("replay a b --time", "--time: 1 required"), std::pair("verify ''", "the path is empty"),
         std::pair("explain a 0", "INDEX"), std::pair("restore a", "DIR is required"),

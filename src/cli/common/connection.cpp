@@ -69,9 +69,10 @@ void add_connection(CLI::App& verb, ConnectionWords& words) {
       "with --authority: a member's certificate must be valid for one of these names. Default: FLOTILLA_SERVER_NAME",
       [](const std::string&) { return Result<void>(); })
       ->envname("FLOTILLA_SERVER_NAME");
-  verb.add_option("--token", words.token_file,
-                  "file with a named token, to act with its rights. It needs no secret, and --authority alone for TLS. "
-                  "Default: the file that FLOTILLA_TOKEN_FILE names, or the token itself in FLOTILLA_TOKEN")
+  verb.add_option(
+          "--token", words.token_file,
+          "file with a named token, to act with its permissions. It needs no secret, and --authority alone for TLS. "
+          "Default: the file that FLOTILLA_TOKEN_FILE names, or the token itself in FLOTILLA_TOKEN")
       ->option_text("FILE")
       ->envname("FLOTILLA_TOKEN_FILE");
 }

@@ -226,7 +226,7 @@ int run_recover(const RecoverWords& words) {
   if (!lost.empty() && !(nameless && found.configuration.members.size() == 1)) {
     print(stdout, fmt::format("You named no directory for {}{}.\n"
                               "If one of these members still has data, answer no, and name its directory too,\n"
-                              "unless this verb has told you to leave it out.\n",
+                              "unless this subcommand has told you to leave it out.\n",
                               fmt::join(lost, ", "), nameless ? ", unless it is one without the file `node`" : ""));
     const auto is_new = [&](const repair::Examination& one) {
       return !found.configuration.is_voter(one.identity->node_id);

@@ -41,7 +41,7 @@ parts is a JSON array. `ls` also takes its first parts. A text that stands alone
   flotilla ls --index by_city users Oslo
 
 `put` and `del` take the key and the whole row of a declared table in the same form, and maintain its indexes. The members'
-program must add model::correctable() for the table, and a token needs the right `administer`. For other tables, they run the
+program must add model::correctable() for the table, and a token needs the permission `administer`. For other tables, they run the
 standard commands `put` and `remove`.
 
   flotilla put users 7 '{"email": "alice@example.com", "city": "Oslo"}'

@@ -28,7 +28,7 @@ constexpr auto change_details =
     R"(MEMBER is the address of a member, or the beginning of its id. `flotilla members` lists both.
 
 Until the new member has all data, Ctrl-C cancels `flotilla replace`, and the new member stays a learner. Check the
-result with `flotilla members`. If the verb has lost its connection, Ctrl-C does not reach the cluster, and the change
+result with `flotilla members`. If the subcommand has lost its connection, Ctrl-C does not reach the cluster, and the change
 may still complete during the next minute. To prevent that, keep the new member stopped for that minute.
 
 Exit status: 0 done; 1 refused or not confirmed, and nothing was changed, or not finished; 64 wrong usage.)";
@@ -411,7 +411,7 @@ void add_members(Program& program) {
              "the address of the new member, which was started with --join and --learner");
   const auto [transfer, to] = add("transfer", "let another member lead, for example before a restart", run_transfer);
   transfer->add_option("MEMBER", to->member, "the new leader. Default: any other voter");
-  transfer->add_flag("--yes", to->yes, "has no effect, because this verb does not ask");
+  transfer->add_flag("--yes", to->yes, "has no effect, because this subcommand does not ask");
 }
 
 }  // namespace flotilla::cli

@@ -65,9 +65,10 @@ Error RowChange::explained(Client& client, const Error& error) const {
   const auto recorded = model::recorded_tables(client, table);
   const bool is_declared = !table.empty() && ((recorded && !recorded->empty()) || types_for_correction(client, table));
   if (!is_declared) return error;
-  return {error.code(), fmt::format("{}\nTo correct a row of this declared table, the members' program needs the line "
-                                    "`commands.add(model::correctable({}))`, and a token needs the right `administer`.",
-                                    error.message(), table)};
+  return {error.code(),
+          fmt::format("{}\nTo correct a row of this declared table, the members' program needs the line "
+                      "`commands.add(model::correctable({}))`, and a token needs the permission `administer`.",
+                      error.message(), table)};
 }
 
 }  // namespace flotilla::cli

@@ -20,8 +20,8 @@ namespace flotilla::cli {
 namespace {
 
 constexpr auto token_details =
-    R"(A named token gives another program limited rights, over HTTP, with a Client, or here with --token. Whatever it is not
-granted is refused. docs/tokens.md explains the rights.
+    R"(A named token gives another program limited permissions, over HTTP, with a Client, or here with --token. Whatever it is not
+granted is refused. docs/tokens.md explains the permissions.
 
   flotilla token create alice --command bid --query '*' --read lots >alice.token
   flotilla token create prometheus --monitor --lifetime 90d >prometheus.token
@@ -32,9 +32,9 @@ granted is refused. docs/tokens.md explains the rights.
 `create` prints the token, and nothing else, on standard output. It cannot be shown again, because the database has only its
 hash. Repeat an option to grant several names. A name that ends in * stands for all names that begin like it.
 
-`rotate` prints a new token with the same name and rights. The old one works until the overlap ends.
+`rotate` prints a new token with the same name and permissions. The old one works until the overlap ends.
 
-After `revoke` or the end of its lifetime, no command of the token runs, and its watches end. To change rights, revoke the token and create a new one.
+After `revoke` or the end of its lifetime, no command of the token runs, and its watches end. To change permissions, revoke the token and create a new one.
 
 Exit status: 0 done; 1 refused, the output says why; 64 wrong usage.)";
 
@@ -76,7 +76,8 @@ int create_named_token(Client& client, const TokenWords& words) {
                               : model::create_token(client, words.name, words.rights);
   if (!token) return refuse(token.error());
   print(stdout, *token + "\n");
-  if (words.rights == model::Rights()) print(stderr, "warning: the token has no rights. See `flotilla token --help`\n");
+  if (words.rights == model::Rights())
+    print(stderr, "warning: the token has no permissions. See `flotilla token --help`\n");
   const Commands standard = standard_commands();
   for (const std::string& name : words.rights.commands) {
     if (standard.all().contains(name))
@@ -159,7 +160,7 @@ std::string_view wrong_usage_of(const TokenWords& words) {
     return "ACTION must be create, list, rotate or revoke";
   if (words.action != "list" && words.name.empty()) return "NAME is required";
   if (words.action == "list" && !words.name.empty()) return "`list` takes no NAME";
-  if (words.action != "create" && words.rights != model::Rights()) return "only `create` takes rights";
+  if (words.action != "create" && words.rights != model::Rights()) return "only `create` takes permissions";
   if (words.action != "rotate" && words.overlap != no_span) return "only `rotate` takes --overlap";
   if (words.action != "rotate" && words.action != "create" && words.lifetime != no_span)
     return "only `create` and `rotate` take --lifetime";
@@ -200,7 +201,7 @@ void add_token(Program& program) {
   verb.add_flag("--monitor", words.rights.monitor,
                 "it may see the status and the metrics, and list members and consumers");
   verb.add_flag("--administer", words.rights.administer,
-                "it may see the status, change members, make backups, migrate, and create tokens with any rights");
+                "it may see the status, change members, make backups, migrate, and create tokens with any permissions");
   add_duration(verb, "--lifetime", words.lifetime,
                "it expires after this time. Default: never, or with `rotate` the lifetime that it had",
                std::chrono::milliseconds(1));

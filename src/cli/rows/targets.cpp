@@ -42,7 +42,7 @@ Result<ImportTarget> ImportTarget::of(Client& client, const TableKinds& kinds, c
       return ImportTarget{table, std::string(command), kinds.find(table), functions ? functions->entry_bytes_max : 0};
     return fail(Errc::unknown_command,
                 fmt::format("the table {} takes rows through the command {}, which this cluster does not offer you. "
-                            "Its program must add {}, and a token needs the right to use that",
+                            "Its program must add {}, and a token needs permission to use that",
                             in_quotes(table), command, provider));
   };
   // No list shows this command, so the loader finds out whether it may use it.

@@ -201,10 +201,11 @@ Result<std::string> read_client_secret(const ServeWords& words, const std::strin
   auto secret = read_secret(path, kind);
   if (!secret || secret->empty()) return secret;
   if (*secret == read_secret(words.secret, "secret").value_or("")) {
-    return fail(Errc::invalid_argument,
-                fmt::format("{} holds the secret of the cluster, so every client would get the rights of a member. "
-                            "Make a separate {}, for example with `flotilla secret FILE`",
-                            path, kind));
+    return fail(
+        Errc::invalid_argument,
+        fmt::format("{} holds the secret of the cluster, so every client would get the permissions of a member. "
+                    "Make a separate {}, for example with `flotilla secret FILE`",
+                    path, kind));
   }
   if (const std::string why = why_exposed(path); !why.empty())
     log_to_stderr(LogLevel::warning, fmt::format("the {} in {} is not secret: {}", kind, path, why));
