@@ -25,7 +25,7 @@ constexpr auto import_details =
 or Valkey, or a Sentinel. At the end, the numbers of keys are compared, and the copy fails if one is missing. Keys that clients
 add during the copy count as missing only with --delete.
 
-The cluster must run with `flotilla serve --redis`. The other server goes on to work, and loses nothing. Keys that clients
+The cluster must run with `flotilla serve --redis`. The other server keeps working, and loses nothing. Keys that clients
 change there in the meantime may be copied before or after the change. So copy once while they work, then stop them, and copy
 again with --delete: then both have the same data.
 

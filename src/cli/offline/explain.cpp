@@ -144,7 +144,7 @@ void add_explain(Program& program) {
                   "in DIR or with the first entry of the log")
       ->option_text("FILE");
   add_cluster_id(verb, words.cluster, "the cluster, if an archive has several");
-  verb.add_flag("--full", words.full, "do not cut off long texts");
+  verb.add_flag("--full", words.full, "do not cut off long strings");
 }
 
 }  // namespace flotilla::cli

@@ -30,7 +30,7 @@ Start each member with DIR as its data directory, and any others with empty dire
 Never start members of the old cluster together with those of the new one: they do not know of each other.
 
 --reset-time is for a cluster whose time is far ahead, because a clock was wrong. Use it on one machine only, whose
-clock is right. Request ids, tokens and Redis keys keep the time that they had left, and a step of a migration goes on. Times that the application has stored
+clock is right. Request ids, tokens and Redis keys keep the time that they had left, and a migration step resumes. Times that the application has stored
 do not change. See docs/disasters.md#clocks-were-wrong.
 
 Exit status: 0 restored; 1 refused or damaged, and nothing was restored; 64 wrong usage.)";

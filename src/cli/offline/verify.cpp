@@ -10,7 +10,7 @@ namespace {
 
 constexpr auto verify_details = R"(It changes nothing.
 
-JSON has the names file, sound, problem (null or a text), cluster_id, time (microseconds since the epoch), bytes (of the
+JSON has the names file, sound, problem (null or a string), cluster_id, time (microseconds since the epoch), bytes (of the
 database, which is one page smaller than the file), and content as `flotilla doctor` has it.
 If the backup is not sound, only the first three are there.
 

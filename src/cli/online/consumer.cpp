@@ -36,7 +36,7 @@ constexpr auto follow_details =
 acknowledges lines once it has written them, and synced them if the output is a file. After an interruption, the last lines may
 come again: drop those whose id you have seen.
 
-A pipe takes lines before its reader has stored them. If that reader must lose none, let it acknowledge by itself, over HTTP or
+A pipe takes lines before its reader has stored them. If that reader must lose none, let it send the acknowledgements, over HTTP or
 in C++; see docs/consumers.md.
 
 Exit status: 0 with --once, all is printed; 1 refused, or events are lost; 64 wrong usage; 74 the output has failed.)";

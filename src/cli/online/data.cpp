@@ -30,11 +30,11 @@ constexpr auto data_details =
 In JSON, bytes that are not UTF-8 appear as {"base64": "..."}.
 
 `flotilla call` passes its arguments as they are. Those of typed commands (flotilla/typed.hpp) are JSON, such as 5, true or
-'[1,2]'. A structure is an array of its fields, or an object with their names. A text needs no quotes, even if it looks like
+'[1,2]'. A structure is an array of its fields, or an object with their names. A string needs no quotes, even if it looks like
 a number. If it is a string in JSON, such as '"5"', it loses them.
 
 `get` and `ls` print the rows of a declared table as JSON, once `flotilla migrate` has recorded its types. A key of several
-parts is a JSON array. `ls` also takes its first parts. A text that stands alone has no quotes:
+parts is a JSON array. `ls` also takes its first parts. A string that stands alone has no quotes:
 
   flotilla get district '[1,7]'
   flotilla ls district 1

@@ -20,17 +20,17 @@ namespace {
 
 constexpr auto migrate_details =
     R"(Runs the steps that the members' program declares, one after the other: it records the types of tables, builds
-indexes, converts rows and drops what is marked as dropped. Commands and reads go on. All voters must run the same program.
+indexes, converts rows and drops what is marked as dropped. Commands and reads continue. All voters must run the same program.
 This one needs no declarations. See docs/schema-changes.md.
 
-After the first step, versions before 1.1 cannot open the data. After each step, a program that lacks it cannot start.
+After each step, a program that lacks it cannot start.
 
-If you interrupt this, the step that has begun goes on by itself. Run it again for the later ones, or to give the running
+If you interrupt this, the step that has begun keeps running. Run it again for the later ones, or to give the running
 one another pace. If a step fails, the output names the row, and nothing is lost. Correct the program,
 or the row with `flotilla put` or `flotilla del`, and run this again.
 
 --rebuild compares an index with its rows. If they differ, it removes the index and builds it again. Until that is done, reads
-through the index fail, and it enforces no uniqueness. All voters need version 1.2 or newer for it.
+through the index fail, and it enforces no uniqueness.
 
 Exit status: 0 done, or nothing to do; 1 refused or failed, and the output says why; 64 wrong usage.)";
 

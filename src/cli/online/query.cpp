@@ -24,13 +24,13 @@ namespace {
 constexpr auto query_details =
     R"(Without NAME, it lists the queries that you may run, with the types of their parameters and results.
 
-Each argument is JSON, such as 5, true or '{"lot":7}'. A text needs no quotes, even if it looks like a number. The result is
+Each argument is JSON, such as 5, true or '{"lot":7}'. A string needs no quotes, even if it looks like a number. The result is
 one line of JSON, with the names of its fields:
 
   flotilla query user_of 7
   flotilla query --watch users_in Oslo
 
---watch prints a line for each new result, until you end it with Ctrl-C. If a member is lost, it goes on with another one.
+--watch prints a line for each new result, until you end it with Ctrl-C. If a member is lost, it resumes on another one.
 Errors of the query go to standard error, and do not end it.
 
 Exit status: 0 done; 1 failed or refused; 64 wrong usage.)";

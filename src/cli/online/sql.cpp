@@ -30,7 +30,7 @@ constexpr std::string_view sql_examples = R"(The dialect is that of SQLite, and 
   flotilla sql 'SELECT city, count(*) FROM users GROUP BY 1'
   flotilla sql --csv 'SELECT * FROM orders WHERE day >= ? AND total > ?' 2026-12-01 100
 
-A plain table has the columns key and value. The cells of an imported CSV file are texts in JSON, so convert numbers before
+A plain table has the columns key and value. The cells of an imported CSV file are strings in JSON, so convert numbers before
 you compare or sort them:
 
   flotilla sql "SELECT value->>'name' FROM people WHERE CAST(value->>'age' AS NUMERIC) > 30"
@@ -221,7 +221,7 @@ void add_sql(Program& program) {
   add_connection(verb, words.connection);
   words.given = verb.add_option("STATEMENT", words.statement,
                                 "a SELECT or a shortcut, followed by a value for each question mark: a number, null, "
-                                "or a text. Write the text 7 as '\"7\"'");
+                                "or a string. Write the string 7 as '\"7\"'");
   // As the values of an option, the parser would split a JSON array at its commas.
   verb.allow_extras()->parse_complete_callback(
       [&verb = verb, &words = words] { words.parameters = sql_parameters_in(verb); });

@@ -29,7 +29,7 @@ Otherwise, each argument appears as a string of its bytes. A long list is read i
   flotilla timers cancel ID...
   flotilla timers cancel --command expire
 
-`cancel` also works for a command that the program no longer has. All voters need version 1.2 or newer for it. It never cancels
+`cancel` also works for a command that the program no longer has. It never cancels
 the timers of migrations or of the Redis server. A token needs the permission `administer`, both to list and to cancel.
 
 JSON has the names id, due_us, command, typed and arguments.

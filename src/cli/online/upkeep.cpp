@@ -22,7 +22,7 @@ namespace flotilla::cli {
 namespace {
 
 constexpr auto backup_details =
-    R"(The file has exactly the commands up to one log entry. Commands and reads go on while the member makes it. Check the
+    R"(The file has exactly the commands up to one log entry. Commands and reads continue while the member makes it. Check the
 file with `flotilla verify`. `flotilla restore` makes a new cluster from it. The backup is refused if the
 addresses in -c answer for different clusters. If a silent address is not a member's, there is only a warning. With
 --cluster-id, no other cluster is ever saved.

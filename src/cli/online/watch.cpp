@@ -14,7 +14,7 @@ namespace flotilla::cli {
 namespace {
 
 constexpr auto watch_details =
-    R"(It first prints what is there, and then each change, until you end it with Ctrl-C. If a member is lost, it goes on with
+    R"(It first prints what is there, and then each change, until you end it with Ctrl-C. If a member is lost, it resumes on
 another one. If that member no longer knows all changes since then, it prints everything again: discard what you have. With
 --json, the line {"operation": "reset"} comes before the whole content. While no member answers, it says so on standard error. After a
 recovery or a restore, start it again.

@@ -24,7 +24,7 @@ constexpr auto export_details = R"(  flotilla export users users.csv
   flotilla export users | gzip >users.jsonl.gz
   flotilla export --all all.jsonl
 
-The rows are those of one moment, and `flotilla import` stores the same bytes again. In the format csv, a text that a spreadsheet
+The rows are those of one moment, and `flotilla import` stores the same bytes again. In the format csv, a string that a spreadsheet
 would run as a formula gets an apostrophe. Databases and pandas read plain-csv. docs/import.md describes the formats.
 
 --all leaves out indexes, tokens, timers and the data of the Redis server, so it is no backup.
