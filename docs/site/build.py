@@ -32,7 +32,8 @@ def stage(path, pages):
     if path.parent in (ROOT / "include/flotilla", ROOT / "lib/flotilla"):
         return pages / "reference" / (path.name.replace("_", "__").replace(".", "_8") + ".html")
     is_source = path.suffix not in (".md", ".svg", ".png", ".css")
-    copy = pages / (str(path.relative_to(ROOT)) + (".md" if is_source else ""))
+    # MkDocs leaves out folders whose names begin with a dot.
+    copy = pages / (str(path.relative_to(ROOT)).lstrip(".") + (".md" if is_source else ""))
     if copy.exists():
         return copy
     copy.parent.mkdir(parents=True, exist_ok=True)
@@ -62,7 +63,7 @@ def broken_links(site):
 
 
 def build(directory):
-    listed = {ROOT / name for name in re.findall(r"[\w/-]+\.(?:md|svg|css)\b", (HERE / "mkdocs.yml").read_text())}
+    listed = {ROOT / name for name in re.findall(r"[\w/.-]+\.(?:md|svg|css)\b", (HERE / "mkdocs.yml").read_text())}
     for page in set(ROOT.glob("docs/*.md")) - listed:
         sys.exit(f"{page} is not in the navigation. Add it to {HERE}/mkdocs.yml.")
     pages = directory / "pages"
