@@ -23,7 +23,7 @@ foreach name, parts : {
   ladder_programs += ladder[name]
 endforeach
 
-# docs/start.md uses this to compile a reader's first program.
+# docs/tutorial.md uses this to compile a reader's first program.
 configure_file(input: 'flotilla.pc.in', output: 'flotilla.pc', configuration: {
   'version': meson.project_version(),
   'source': meson.project_source_root(),

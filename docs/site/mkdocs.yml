@@ -17,7 +17,7 @@ markdown_extensions:
 nav:
   - Overview: README.md
   - Tutorial:
-      - docs/start.md
+      - docs/tutorial.md
       - docs/concepts.md
       - examples/README.md
   - Guides:

@@ -10,6 +10,9 @@ test('docs_guide', executable('test_guide', 'guide_test.cpp', 'queries_guide_tes
 # The terminal sessions on these pages, which also run the examples.
 test('docs_sessions', find_program('sessions.py'), depends: ladder_programs, suite: 'release', timeout: 120,
   args: [meson.project_build_root(),
-         files('../../README.md', '../../docs/start.md', '../../docs/http.md', '../../docs/redis.md', '../../docs/undo.md',
+         files('../../README.md', '../../docs/http.md', '../../docs/redis.md', '../../docs/undo.md',
                '../../docs/sql.md',
                '../../docs/import.md', '../../docs/migrating.md', '../../examples/README.md', '../../examples/auction/README.md')])
+# The tutorial, whose files are saved and compiled as a reader would.
+test('docs_tutorial', find_program('sessions.py'), depends: ladder_programs, suite: 'release', timeout: 200,
+  args: [meson.project_build_root(), files('../../docs/tutorial.md')])

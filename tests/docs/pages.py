@@ -3,6 +3,7 @@
 
 - Every relative link leads to a file, and every anchor to a heading.
 - Every C++ block is an excerpt of an example or a test, apart from its indentation. A line "// ..." skips code.
+  The files of the tutorial are exempt, because sessions.py compiles them.
 - A link into tests/ whose text is in quotation marks names a test case of that file.
 - Every `./dev test NAME` names a test, and every `Options::name` and `Errc::name` is in the headers.
 
@@ -64,6 +65,8 @@ def link_problems(page):
 
 def excerpt_problems(page, sources):
     for language, code in FENCE.findall(read(page)):
+        if page.name == "tutorial.md" and re.match(r"// \w+\.[ch]pp\n", code):
+            continue
         parts = [without_indentation(part) for part in code.split("// ...\n")]
         if language == "cpp" and not any(all(part in source for part in parts) for source in sources):
             yield f"no example or test contains the C++ block that begins with: {code.splitlines()[0]}"

@@ -20,7 +20,13 @@ one();
 // ...
 three();
 ```
+```diff
+# a.patch
++$saved
+```
 ```console
+$ grep -c saved a.patch
+1
 $ seq 3
 ...
 3
@@ -28,7 +34,8 @@ $ true
 ```
 """
 MISTAKES = [("#a-title", "#title"), ("a.cpp", "b.cpp"), ("it holds", "it"), ("test log", "test lag"), ("::listen", "::list"),
-            ("// ...\n", ""), ("one", "ne"), ("seq 3", "seq 4"), ("true", "false"), ("true", "echo more")]
+            ("// ...\n", ""), ("one", "ne"), ("seq 3", "seq 4"), ("true", "false"), ("true", "echo more"),
+            ("# a.patch", "# b.patch"), ("+$saved", "+lost"), ("one();", "// a.cpp")]
 
 
 def problems(page):

@@ -3,6 +3,7 @@
 
 "..." stands for any output. A command without output must succeed. A command that ends with "&" is given time to print
 what the page shows. Each page gets an empty directory, and a loopback address of its own in place of 127.0.0.1.
+A block of C++ or a patch whose first line is a comment with a file name is saved under that name.
 
 usage: sessions.py BUILD_DIRECTORY PAGE...
 """
@@ -23,7 +24,11 @@ PROMPT = re.compile(r"<exit (\d+)>")
 
 def steps(page):
     """Yields each command with its output. Lines that are indented by four spaces continue a command."""
-    for block in re.findall(r"^```console\n(.*?)^```$", page, re.M | re.S):
+    for language, block in re.findall(r"^```(\w*)\n(.*?)^```$", page, re.M | re.S):
+        if language in ("cpp", "diff") and (name := re.match(r"(?://|#) (\w+\.\w+)\n", block)):
+            yield f"cat >{name[1]} <<'END_OF_FILE'\n{block}END_OF_FILE", ""
+        if language != "console":
+            continue
         yield from re.findall(r"^\$ (.*(?:\n    .*)*)\n((?:(?!\$ ).*\n)*)", block, re.M)
 
 
@@ -35,7 +40,8 @@ def matches(expected, output):
 def run(shell, command, expected):
     """Returns whether the command did what the page says, and its output."""
     shell.stdin.write(f'{{ {command}\n}} </dev/null; printf "<exit $?>"\n'.encode())
-    output, deadline = "", time.monotonic() + PATIENCE_SECONDS
+    # A compiler does not hang, so only the timeout of the whole test limits it.
+    output, deadline = "", time.monotonic() + (float("inf") if command.startswith("g++") else PATIENCE_SECONDS)
     while time.monotonic() < deadline and shell.poll() is None:
         if select.select([shell.stdout], [], [], 1)[0]:
             output += shell.stdout.read(65536).decode(errors="replace")
@@ -53,7 +59,7 @@ def problems(page, build):
     page = page.replace("$ redis-cli", f"$ redis-cli --no-raw -h {host}")  # it then prints as on a terminal
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
         shell = subprocess.Popen("bash", bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE, cwd=directory,
-                                 env=environment, start_new_session=True)
+                                 env={**environment, "TMPDIR": directory}, start_new_session=True)
         try:
             for command, expected in steps(page):
                 correct, output = run(shell, command, expected)
