@@ -43,14 +43,13 @@ asio::awaitable<Result<std::string>> large_answer_as_json(DB& db, const model::F
   co_return std::move(*text);
 }
 
-Reply unknown_query(const std::string& name) {
-  Reply reply = make_reply(
-      Error(Errc::unknown_command, fmt::format("this member has no query {}. GET /schema lists them", json(name))));
-  reply.result(beast::status::not_found);
-  return reply;
-}
-
 }  // namespace
+
+Result<const model::Function*> query_named(const Exchange& exchange, const std::string& name) {
+  const auto function = std::ranges::lower_bound(exchange.queries, name, {}, &model::Function::name);
+  if (function != exchange.queries.end() && function->name == name) return &*function;
+  return fail(Errc::unknown_command, fmt::format("this member has no query {}. GET /schema lists them", json(name)));
+}
 
 Result<std::string> answer_as_json(const model::Function& function, const model::Answer<>& answer, bool is_readable) {
   const Result<std::string> result =
@@ -62,13 +61,13 @@ Result<std::string> answer_as_json(const model::Function& function, const model:
 }
 
 asio::awaitable<void> answer_query(Exchange& exchange) {
-  const std::string& name = exchange.target.second;
-  const auto function = std::ranges::lower_bound(exchange.queries, name, {}, &model::Function::name);
-  if (function == exchange.queries.end() || function->name != name) {
-    Reply reply = unknown_query(name);
+  const Result<const model::Function*> function = query_named(exchange, exchange.target.second);
+  if (!function) {
+    Reply reply = make_reply(function.error());
+    reply.result(beast::status::not_found);
     co_return co_await exchange.send(std::move(reply));
   }
-  Result<WantedQuery> wanted = wanted_query(exchange, *function);
+  Result<WantedQuery> wanted = wanted_query(exchange, **function);
   co_await answer_wanted(exchange, wanted);
 }
 

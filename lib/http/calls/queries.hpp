@@ -15,6 +15,9 @@ struct WantedQuery {
   bool is_readable = false;
 };
 
+/// Error: unknown_command.
+Result<const model::Function*> query_named(const Exchange& exchange, const std::string& name);
+
 /// Returns {"result":...,"index":...}, or why JSON cannot carry the result.
 Result<std::string> answer_as_json(const model::Function& function, const model::Answer<>& answer,
                                    bool is_readable = false);

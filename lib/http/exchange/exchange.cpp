@@ -72,10 +72,13 @@ Reply make_reply(const Error& error) {
   return reply;
 }
 
+std::string failure_fields(const Error& error, beast::status status) {
+  return fmt::format(R"({},"code":{},"status":{})", error_fields(error), json(code_name(error)),
+                     static_cast<unsigned>(status));
+}
+
 std::string failure_event(const Error& error) {
-  const std::string data = fmt::format(R"({{{},"code":{},"status":{}}})", error_fields(error), json(code_name(error)),
-                                       static_cast<unsigned>(status_of(error)));
-  return fmt::format("event: failure\ndata: {}\n\n", data);
+  return fmt::format("event: failure\ndata: {{{}}}\n\n", failure_fields(error, status_of(error)));
 }
 
 Result<ReadTxn> read_as(DB& db, const model::Caller& caller, const model::Permission& wanted) {
@@ -246,6 +249,7 @@ asio::awaitable<void> Exchange::begin_stream(std::string_view type, std::optiona
     keep_alive = false;
   }
   sends_events = type.starts_with("text/event-stream");
+  if (sends_events) reply.set("X-Accel-Buffering", "no");  // nginx would keep them until its buffer is full
   const std::string head = head_of(reply);
   answer_begun = true;
   begin_write(0);

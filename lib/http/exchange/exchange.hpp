@@ -128,6 +128,8 @@ inline constexpr std::size_t piece_bytes = 64u << 10;
 Reply make_reply(beast::status status, std::string_view type, std::string body);
 Reply make_reply(const Error& error);
 beast::status status_of(const Error& error);
+/// The JSON fields that report an error within a stream, without braces.
+std::string failure_fields(const Error& error, beast::status status);
 /// The server-sent event that reports an error.
 std::string failure_event(const Error& error);
 
@@ -170,6 +172,7 @@ asio::awaitable<void> answer_batch(Exchange& exchange);
 asio::awaitable<void> answer_commands(Exchange& exchange);
 asio::awaitable<void> answer_query(Exchange& exchange);
 asio::awaitable<void> answer_sql(Exchange& exchange);
+asio::awaitable<void> answer_live(Exchange& exchange);
 asio::awaitable<void> answer_schema(Exchange& exchange);
 asio::awaitable<void> answer_consumers(Exchange& exchange);
 asio::awaitable<void> answer_members(Exchange& exchange);

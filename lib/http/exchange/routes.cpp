@@ -96,6 +96,7 @@ constexpr std::array all_routes{
     Route("PUT, DELETE", "/tables/{table?}/{key}", Rule::write(), answer_change),
     Route("GET, HEAD, POST", "/queries/{name}", Rule::query(), answer_query),
     Route("POST", "/sql", Rule::sql(), answer_sql),
+    Route("GET", "/live", Rule::anybody(), answer_live),  // its first message has the token
     Route("POST", "/commands/{name}", Rule::any_token(), answer_commands),
     Route("POST", "/batch", Rule::any_token(), answer_batch),
     Route("GET, HEAD", "/commands", Rule::any_token(), answer_commands),

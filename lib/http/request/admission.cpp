@@ -83,11 +83,7 @@ std::optional<Objection> objection_to(const beast::request_header<>& request, bo
   if (!one_host || request.count(beast::field::origin) > 1) {
     return Objection{beast::status::bad_request, "a request has one header `Host`, and at most one `Origin`"};
   }
-  if (!is_open && !is_known(host, options.hosts)) {
-    return Objection{beast::status::misdirected_request,
-                     "this member is not known under the name in `Host`; add that name, without a port, to "
-                     "HttpOptions::hosts or --http-hosts"};
-  }
+  if (const auto objection = is_open ? std::nullopt : host_objection(request, options)) return objection;
   if (!is_listed && is_from_other_site(request, host)) {
     return Objection{beast::status::forbidden,
                      "web pages on another host or port must not use this member, unless their origin is in "
@@ -97,6 +93,13 @@ std::optional<Objection> objection_to(const beast::request_header<>& request, bo
 }
 
 }  // namespace
+
+std::optional<Objection> host_objection(const beast::request_header<>& request, const HttpOptions& options) {
+  if (is_known(field_of(request, beast::field::host), options.hosts)) return std::nullopt;
+  return Objection{beast::status::misdirected_request,
+                   "this member is not known under the name in `Host`; add that name, without a port, to "
+                   "HttpOptions::hosts or --http-hosts"};
+}
 
 Admission admit(const beast::request_header<>& request, bool is_open, const Address& remote,
                 const HttpOptions& options) {

@@ -35,6 +35,9 @@ struct Admission {
 Admission admit(const beast::request_header<>& request, bool is_open, const Address& remote,
                 const HttpOptions& options);
 
+/// Refuses a name in `Host` that the options do not list. admit() leaves this check to the handler of an open path.
+std::optional<Objection> host_objection(const beast::request_header<>& request, const HttpOptions& options);
+
 /// Adds the headers that depend on who has asked: those for a page of another origin, and the challenge of a 401.
 void address_reply(const beast::request_header<>& request, const HttpOptions& options, beast::response_header<>& reply);
 

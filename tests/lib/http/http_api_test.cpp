@@ -39,6 +39,7 @@ std::map<std::string, Example> examples(const std::string& own) {
       {"call_query", {"/queries/none", "", 404}},
       {"get_query", {"/queries/none", "", 404}},
       {"run_sql", {"/sql", R"({"sql":"SELECT 1"})", 501}},
+      {"open_live_socket", {"/live", "", 426}},
       {"list_members", {"/members"}},
       {"add_member", {"/members", other, 204}},
       {"change_members", {"/members", "[" + own + "]", 204}},

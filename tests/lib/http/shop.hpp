@@ -93,6 +93,14 @@ class Connection {
     unread_.erase(0, read.size());
     return read;
   }
+  /// Returns fewer bytes only if the connection has ended.
+  std::string read(std::size_t count) {
+    while (unread_.size() < count && receive()) {
+    }
+    std::string bytes = unread_.substr(0, count);
+    unread_.erase(0, count);
+    return bytes;
+  }
   std::string head() { return until("\r\n\r\n"); }
   /// Returns the next server-sent event that has a name.
   std::string event() {
