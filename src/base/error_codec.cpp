@@ -24,8 +24,11 @@ struct KnownStart {
 /// How the messages of releases before 1.2, and stored ones, begin. The shortages have the words of glibc and of musl.
 constexpr std::array known_starts{
     KnownStart{Cause::unknown_token, Errc::invalid_argument, "the named token is unknown or revoked$"},
-    KnownStart{Cause::missing_right, Errc::invalid_argument, "the named token lacks a right: # may not "},
-    KnownStart{Cause::missing_right, Errc::invalid_argument, "command #: the named token lacks a right: # may not "},
+    KnownStart{Cause::unknown_token, Errc::invalid_argument, "the named token has expired$"},
+    KnownStart{Cause::unknown_token, Errc::invalid_argument, "the sign-in is unknown or revoked$"},
+    KnownStart{Cause::unknown_token, Errc::invalid_argument, "the sign-in has expired$"},
+    KnownStart{Cause::missing_right, Errc::invalid_argument, "the named token lacks a right: * may not "},
+    KnownStart{Cause::missing_right, Errc::invalid_argument, "command #: the named token lacks a right: * may not "},
     KnownStart{Cause::not_text, Errc::invalid_argument,
                "argument # does not fit the type of its parameter. *must be text$"},
     KnownStart{Cause::unregistered, Errc::unknown_command, "no command # is registered"},

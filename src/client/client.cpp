@@ -455,7 +455,7 @@ Result<Client> Client::open(ClientOptions options) {
       !options.certificate_file.empty() && !options.key_file.empty() && !options.authority_file.empty();
   const bool has_any =
       !options.certificate_file.empty() || !options.key_file.empty() || !options.authority_file.empty();
-  if (!options.token.empty() && !client::name_of_token(options.token)) {
+  if (!options.token.empty() && !client::name_of_token(options.token) && !client::SignInText::parse(options.token)) {
     return fail(
         Errc::invalid_argument,
         "the token is not one that `flotilla token create` or model::create_token() has made. Nothing was sent");

@@ -3,6 +3,8 @@
 
 #include <utility>
 
+#include "flotilla/cause.hpp"
+
 namespace flotilla::client {
 namespace {
 
@@ -68,6 +70,9 @@ void send_answer(FrameStream& frames, std::uint64_t id, const Result<std::string
   Encoder out(head);
   out.u64(id);
   result ? void(out.u32(0)) : encode_error_head(out, result.error(), frames.sends_causes());
+  // Release 1.1 recognises an expired token only by the words for an unknown one.
+  if (!result && !frames.sends_causes() && detail::cause_of(result.error()).has(detail::Cause::unknown_token))
+    return frames.send(answer_frame, head, detail::row_of(detail::Cause::unknown_token).phrase);
   frames.send(answer_frame, head, result ? *result : result.error().message());
 }
 

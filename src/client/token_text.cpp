@@ -1,10 +1,13 @@
 #include "client/token_text.hpp"
 
+#include <charconv>
+#include <cstdint>
+
 #include <fmt/format.h>
 
 #include "flotilla/model/tokens.hpp"
 #include "net/tls/secrets.hpp"
-#include "state/values/rights.hpp"
+#include "state/values/sign_in_rows.hpp"
 
 namespace flotilla::client {
 namespace {
@@ -12,20 +15,56 @@ namespace {
 constexpr std::string_view token_prefix = "flt_";
 constexpr std::size_t token_digits = 64;
 
+/// Returns what stands between the prefix and the digits. It is empty if the text lacks either.
+std::string_view middle_of_token(std::string_view text) {
+  if (!text.starts_with(token_prefix)) return {};
+  text.remove_prefix(token_prefix.size());
+  const std::size_t end = text.rfind('_');
+  if (end == std::string_view::npos || text.size() != end + 1 + token_digits) return {};
+  return text.substr(0, end);
+}
+
+/// Reads as many digits as it can.
+std::int64_t leading_hex(std::string_view text) {
+  std::int64_t number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number, 16);
+  return number;
+}
+
 }  // namespace
 
+std::string new_token_digits() {
+  return net::new_secret().substr(0, token_digits);
+}
+
 std::string new_token(std::string_view name) {
-  return fmt::format("{}{}_{}", token_prefix, name, net::new_secret().substr(0, token_digits));
+  return fmt::format("{}{}_{}", token_prefix, name, new_token_digits());
 }
 
 std::optional<std::string_view> name_of_token(std::string_view text) {
-  if (!text.starts_with(token_prefix)) return std::nullopt;
-  text.remove_prefix(token_prefix.size());
-  const std::size_t end = text.rfind('_');
-  if (end == std::string_view::npos || text.size() != end + 1 + token_digits ||
-      !state::is_token_name(text.substr(0, end)))
+  const std::string_view name = middle_of_token(text);
+  return state::is_token_name(name) ? std::optional(name) : std::nullopt;
+}
+
+std::optional<SignInText> SignInText::parse(std::string_view text) {
+  const std::string_view middle = middle_of_token(text);
+  const std::size_t first = middle.find('~');
+  const std::size_t last = middle.rfind('~');
+  if (first == last) return std::nullopt;
+  SignInText found{.issuer = std::string(middle.substr(0, first)),
+                   .end = LogTime(std::chrono::microseconds(leading_hex(middle.substr(last + 1)))),
+                   .digits = std::string(text.substr(text.size() - token_digits))};
+  for (std::size_t at = first + 1; at < last; at += 2)
+    found.user += static_cast<char>(leading_hex(middle.substr(at, 2)));
+  if (!state::is_token_name(found.issuer) || !state::is_user_name(found.user) || found.text() != text)
     return std::nullopt;
-  return text.substr(0, end);
+  return found;
+}
+
+std::string SignInText::text() const {
+  std::string hex_user;
+  for (const char byte : user) hex_user += fmt::format("{:02x}", static_cast<unsigned char>(byte));
+  return fmt::format("{}{}~{}~{:x}_{}", token_prefix, issuer, hex_user, end.time_since_epoch().count(), digits);
 }
 
 }  // namespace flotilla::client

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "db/open/option_checks.hpp"
+#include "db/tokens/callers.hpp"
 #include "flotilla/testing.hpp"
 #include "state/schema/migration.hpp"
 #include "state/schema/verify.hpp"
@@ -247,8 +248,15 @@ void Cluster::command(std::size_t member, std::string_view name, std::span<const
                       Completion done, const CallOptions& call) {
   done = [inner = std::move(done), unfinished = parts_->calls](Result<Bytes> result) { inner(std::move(result)); };
   if (!is_running(member)) return done(fail(Errc::closed, fmt::format("member {} does not run", member)));
+  CallOptions own = call;
+  state::CallerName caller;
+  // Only the log checks the caller, because a member's own check asks the real clock.
+  if (const auto [who, id, secret] = detail::Callers::identity_of(call.caller); !who.empty()) {
+    caller = {.name = who, .id = id, .secret = secret};
+    own.request_id = detail::Callers::own_request_id(call.caller, call.request_id);
+  }
   parts_->at(member).member().command(name, args, member::Done(Completion(parts_->noting_exceptions(std::move(done)))),
-                                      call);
+                                      own, 0, caller);
 }
 
 Result<Bytes> Cluster::command(std::size_t member, std::string_view name,

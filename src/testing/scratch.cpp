@@ -19,7 +19,7 @@
 #include "state/store.hpp"
 #include "state/txn/read_value.hpp"
 #include "state/values/payload.hpp"
-#include "state/values/token_rows.hpp"
+#include "state/values/sign_in_rows.hpp"
 #include "testing/referee.hpp"
 #include "testing/temp_dir.hpp"
 
@@ -83,6 +83,7 @@ struct Scratch::Parts {
   std::uint64_t time = first_time;
   std::uint64_t sequence = 0;
   std::string caller;  ///< its token has the id 0
+  std::optional<std::uint64_t> sign_in;
   std::chrono::steady_clock::time_point last_ran;
 };
 
@@ -123,8 +124,10 @@ Result<Bytes> Scratch::command(std::string_view name, std::span<const std::strin
   if (step) name = (*step)->command, args = step_views = {(*step)->args.begin(), (*step)->args.end()};
   const state::CallId call{session, ++parts_->sequence};
   const unsigned newest = known->second.rbegin()->first;
-  auto outcomes = parts_->apply(raft::EntryType::command,
-                                state::encode_command(call, call.sequence, name, args, {}, {parts_->caller}), newest);
+  auto outcomes = parts_->apply(
+      raft::EntryType::command,
+      state::encode_command(call, call.sequence, name, args, {}, {.name = parts_->caller, .secret = parts_->sign_in}),
+      newest);
   if (!outcomes) return fail(outcomes.error());
   Result<Bytes> result = std::move(outcomes->at(0).result);
   if (result) parts_->writes = parts_->referee.writes(parts_->log.back().index);
@@ -133,11 +136,19 @@ Result<Bytes> Scratch::command(std::string_view name, std::span<const std::strin
 
 void Scratch::set_caller(std::string_view name) {
   parts_->caller.clear();
+  parts_->sign_in.reset();
   if (name.empty()) return;
-  if (!get(state::tokens_table, name)) {
-    const auto args = state::creation_args(name, std::string(32, '\0'), {.commands = {"*"}});
-    const auto made = command(tokens_command, std::vector<std::string_view>(args.begin(), args.end()));
+  const auto run = [this](std::string_view which, const std::vector<std::string>& args) {
+    const auto made = command(which, std::vector<std::string_view>(args.begin(), args.end()));
     if (!made) throw std::runtime_error(made.error().message());
+  };
+  const auto [token, user] = state::CallerParts::of(name);
+  if (!get(state::tokens_table, token))
+    run(tokens_command, state::creation_args(token, std::string(32, '\0'), {.commands = {"*"}}));
+  if (user) {
+    const state::TokenSecret secret{fmt::format("{:<32x}", parts_->sequence)};
+    run(newer_tokens_command, state::sign_in_args(token, *user, secret.hash, std::chrono::days(366)));
+    parts_->sign_in = secret.id();
   }
   parts_->caller = name;
 }

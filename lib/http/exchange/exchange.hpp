@@ -175,6 +175,7 @@ asio::awaitable<void> answer_sql(Exchange& exchange);
 asio::awaitable<void> answer_live(Exchange& exchange);
 asio::awaitable<void> answer_schema(Exchange& exchange);
 asio::awaitable<void> answer_consumers(Exchange& exchange);
+asio::awaitable<void> answer_sign_ins(Exchange& exchange);
 asio::awaitable<void> answer_members(Exchange& exchange);
 asio::awaitable<void> answer_backup(Exchange& exchange);
 asio::awaitable<void> answer_probe(Exchange& exchange);

@@ -106,6 +106,9 @@ constexpr std::array all_routes{
     Route("PUT, DELETE", "/consumers/{name}", Rule::administer("create or remove a consumer"), answer_consumers),
     Route("GET", "/consumers/{name}/events", Rule::any_token(), answer_consumers),
     Route("POST", "/consumers/{name}/acknowledge", Rule::any_token(), answer_consumers),
+    Route("POST", "/sign-ins", Rule::any_token(), answer_sign_ins),
+    Route("DELETE", "/sign-ins/{user}", Rule::any_token(), answer_sign_ins),
+    Route("DELETE", "/sign-in", Rule::any_token(), answer_sign_ins),
 
     Route("GET, HEAD", "/healthz", Rule::anybody(), answer_probe),
     Route("GET, HEAD", "/readyz", Rule::anybody(), answer_probe),

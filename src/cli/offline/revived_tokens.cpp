@@ -11,14 +11,30 @@
 #include "datadir/layout.hpp"
 #include "state/copies/stored_tree.hpp"
 #include "state/lmdb/checkpoint.hpp"
-#include "state/values/token_rows.hpp"
+#include "state/values/sign_in_rows.hpp"
 
 namespace flotilla::cli {
 namespace {
 
 using TokenRows = std::map<std::string, Bytes>;
 
-Result<TokenRows> token_rows_in(const std::string& data_dir) {
+struct RestoredTokens {
+  LogTime now = std::chrono::floor<std::chrono::microseconds>(std::chrono::system_clock::now());
+  TokenRows rows = {};
+  std::map<std::string, std::uint64_t> sign_ins = {};  ///< how many of each issuer work
+
+  /// Takes the rows in order, so an issuer precedes its sign-ins.
+  void add(std::string_view key, std::string_view row) {
+    if (state::is_token_name(key)) rows.emplace(key, row);
+    const auto named = rows.find(std::string(state::issuer_in_key(key).value_or("")));
+    if (named == rows.end()) return;
+    const auto issuer = state::decode_token(named->second);
+    const auto own = state::decode_sign_in(row);
+    if (issuer && own && own->works_at(std::max(now, own->issued), *issuer)) ++sign_ins[named->first];
+  }
+};
+
+Result<RestoredTokens> tokens_in(const std::string& data_dir) {
   const std::string directory = datadir::state_path(data_dir);
   const auto checkpoint = state::read_checkpoint(directory);
   if (!checkpoint) return fail(checkpoint.error());
@@ -30,10 +46,10 @@ Result<TokenRows> token_rows_in(const std::string& data_dir) {
   state::StoredTree tables = tree(checkpoint->meta.main_tree());
   const auto record = tables.get(state::tokens_table);
   if (!record) return fail(record.error());
-  TokenRows rows;
-  if (!*record) return rows;
-  const auto add = [&](std::string_view name, std::string_view row) { return rows.emplace(name, row).second; };
-  return tree(**record).each(add).map([&] { return rows; });
+  RestoredTokens found;
+  if (!*record) return found;
+  const auto add = [&](std::string_view key, std::string_view row) { return found.add(key, row), true; };
+  return tree(**record).each(add).map([&] { return found; });
 }
 
 /// A gap does no harm, because the tokens without a known withdrawal are named as well.
@@ -41,7 +57,7 @@ void apply_later_changes(TokenRows& rows, const ArchiveReader& reader, Index res
   const auto apply = [&](const model::EventPage& page, LogTime) {
     for (const model::DurableEvent& event : page.events) {
       if (event.operation == Write::Operation::clear) rows.clear();
-      rows[std::string(event.key)] = event.value;
+      if (state::is_token_name(event.key)) rows[std::string(event.key)] = event.value;
     }
     return true;
   };
@@ -59,19 +75,25 @@ bool has_same_end(const state::TokenSecret& secret, const std::optional<state::S
 
 void name_revived_tokens(const std::string& data_dir, const std::string& archive, const ClusterId& cluster,
                          Index restored) {
-  const auto rows = token_rows_in(data_dir);
-  if (!rows)
-    return print(stdout, fmt::format("WARNING: check `flotilla token list`, because {}\n", rows.error().message()));
-  TokenRows later = *rows;
-  if (!rows->empty() && !archive.empty()) {
+  const auto found = tokens_in(data_dir);
+  if (!found)
+    return print(stdout, fmt::format("WARNING: check `flotilla token list`, because {}\n", found.error().message()));
+  for (const auto& [issuer, count] : found->sign_ins) {
+    print(stdout,
+          fmt::format("The sign-ins of {0} ({1}) work in it, even if they have been ended since. To end them all, run\n"
+                      "  flotilla token sign-out {0}\n",
+                      issuer, count));
+  }
+  TokenRows later = found->rows;
+  if (!later.empty() && !archive.empty()) {
     if (const auto reader = ArchiveReader::open(archive, cluster)) apply_later_changes(later, *reader, restored);
   }
-  const LogTime now = std::chrono::floor<std::chrono::microseconds>(std::chrono::system_clock::now());
+  const LogTime now = found->now;
   std::vector<std::string> others;
-  for (const auto& [name, row] : *rows) {
+  for (const auto& [name, row] : found->rows) {
     std::vector<state::TokenSecret> secrets = state::decode_token(row).value_or(state::StoredToken()).secrets;
     std::erase_if(secrets, [now](const state::TokenSecret& secret) { return !secret.works_at(now); });
-    if (secrets.empty() || !state::is_token_name(name)) continue;
+    if (secrets.empty()) continue;
     const auto last = state::decode_token(later[name]);
     if (std::ranges::all_of(secrets, [&](const state::TokenSecret& secret) { return has_same_end(secret, last); })) {
       others.push_back(name);

@@ -13,7 +13,7 @@
 #include "cli/common/values.hpp"
 #include "flotilla/model/functions.hpp"
 #include "flotilla/model/import.hpp"
-#include "flotilla/model/tokens.hpp"
+#include "flotilla/model/sign_ins.hpp"
 #include "flotilla/standard.hpp"
 
 namespace flotilla::cli {
@@ -28,6 +28,8 @@ granted is refused. docs/tokens.md explains the permissions.
   flotilla token rotate alice --overlap 10min >new.token
   flotilla token list
   flotilla token revoke alice
+  flotilla token create web --command bid --command flotilla:sign_in >web.token
+  flotilla token sign-out web --user 1042
 
 `create` prints the token, and nothing else, on standard output. It cannot be shown again, because the database has only its
 hash. Repeat an option to grant several names. A name that ends in * stands for all names that begin like it.
@@ -35,6 +37,9 @@ hash. Repeat an option to grant several names. A name that ends in * stands for 
 `rotate` prints a new token with the same name and permissions. The old one works until the overlap ends.
 
 After `revoke` or the end of its lifetime, no command of the token runs, and its watches end. To change permissions, revoke the token and create a new one.
+
+A token with the command flotilla:sign_in can issue sign-ins for end users. `sign-out` ends those of one user, or of all users.
+`revoke` and `rotate --overlap 0` also end them all.
 
 Exit status: 0 done; 1 refused, the output says why; 64 wrong usage.)";
 
@@ -44,6 +49,7 @@ struct TokenWords {
   ConnectionWords connection;
   std::string action;
   std::string name;
+  std::optional<std::string> user;
   model::Rights rights;
   Seconds lifetime = no_span;
   Seconds overlap = no_span;
@@ -90,6 +96,8 @@ int create_named_token(Client& client, const TokenWords& words) {
   }
   if (auto known = model::functions_of(client)) {
     known->commands.push_back({std::string(detail::sequences_import)});  // which no list shows
+    if (std::ranges::count(words.rights.commands, std::string_view(model::sign_in_right)) > 0)
+      known->commands.push_back({model::sign_in_right});
     const std::string which = words.connection.token.empty() ? " of this program" : " that your own token may call";
     warn_of_unknown(words.rights.commands, known->commands, "command" + which);
     warn_of_unknown(words.rights.queries, known->queries, "query" + which);
@@ -156,8 +164,10 @@ int list_named_tokens(Client& client, const TokenWords& words) {
 }
 
 std::string_view wrong_usage_of(const TokenWords& words) {
-  if (words.action != "create" && words.action != "list" && words.action != "rotate" && words.action != "revoke")
-    return "ACTION must be create, list, rotate or revoke";
+  if (words.action != "create" && words.action != "list" && words.action != "rotate" && words.action != "revoke" &&
+      words.action != "sign-out")
+    return "ACTION must be create, list, rotate, revoke or sign-out";
+  if (words.action != "sign-out" && words.user) return "only `sign-out` takes --user";
   if (words.action != "list" && words.name.empty()) return "NAME is required";
   if (words.action == "list" && !words.name.empty()) return "`list` takes no NAME";
   if (words.action != "create" && words.rights != model::Rights()) return "only `create` takes permissions";
@@ -177,7 +187,9 @@ int run_token(const TokenWords& words) {
   if (words.action == "create") return create_named_token(*client, words);
   if (words.action == "list") return list_named_tokens(*client, words);
   if (words.action == "rotate") return rotate_named_token(*client, words);
-  const auto revoked = model::revoke_token(*client, words.name);
+  const auto revoked = words.action == "revoke" ? model::revoke_token(*client, words.name)
+                       : words.user             ? model::end_sign_ins(*client, words.name, *words.user)
+                                                : model::end_all_sign_ins(*client, words.name);
   return revoked ? int{Exit::done} : refuse(revoked.error());
 }
 
@@ -186,7 +198,7 @@ int run_token(const TokenWords& words) {
 void add_token(Program& program) {
   auto [verb, words] =
       program.add<TokenWords>("token", "create, list, rotate or revoke named tokens", token_details, run_token);
-  verb.add_option("ACTION", words.action, "create, list, rotate or revoke")->required();
+  verb.add_option("ACTION", words.action, "create, list, rotate, revoke or sign-out")->required();
   verb.add_option("NAME", words.name, "1 to 64 letters, digits or characters of -_.@");
   const auto grant = [&verb = verb](const char* option, std::vector<std::string>& names, const char* kind,
                                     const char* description) {
@@ -206,6 +218,11 @@ void add_token(Program& program) {
                "it expires after this time. Default: never, or with `rotate` the lifetime that it had",
                std::chrono::milliseconds(1));
   add_duration(verb, "--overlap", words.overlap, "with `rotate`: for how long the old token still works. Default: 1h");
+  // An empty name must not count as none, which means all users.
+  verb.add_option_function<std::string>(
+          "--user", [&user = words.user](const std::string& name) { user = name; },
+          "with `sign-out`: only this user's sign-ins end")
+      ->option_text("USER");
   verb.add_flag("--json", words.json, "with `list`: print JSON");
   add_connection(verb, words.connection);
 }

@@ -7,6 +7,7 @@
 
 #include "client/protocol.hpp"
 #include "db/db_impl.hpp"
+#include "db/tokens/client_rights.hpp"
 #include "state/lmdb/read_ahead.hpp"
 
 namespace flotilla::db {
@@ -181,9 +182,7 @@ void ClientFeed::wait() {
       if (found->memory.is_expelled()) return;
     }
     // After the news were collected, so that they have nothing from after a revocation.
-    const auto is_valid = [&](const ReadTxn& txn) {
-      return self->caller_.check(txn, {detail::Permission::Kind::nothing});
-    };
+    const auto is_valid = [&](const ReadTxn& txn) { return check_subscription(self->caller_, txn, wanted); };
     if (!self->caller_.name().empty() && !self->db_.read_local().and_then(is_valid)) return self->frames_->close();
     self->frames_->post([self, found] { self->take(*found); });
   };

@@ -7,49 +7,80 @@
 
 #include <fmt/format.h>
 
+#include "base/codec.hpp"
 #include "client/token_text.hpp"
 #include "flotilla/applied_time.hpp"
 #include "flotilla/db.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "net/tls/secrets.hpp"
 #include "state/txn/txn_state.hpp"
-#include "state/values/token_rows.hpp"
+#include "state/values/sign_in_rows.hpp"
 
 namespace flotilla {
 namespace {
 
-/// Returns nullopt if this member does not know the text.
-std::optional<Result<detail::Caller>> holder_of(DB& db, std::string_view name, std::string_view hash) {
-  using Found = Result<detail::Caller>;
-  const ReadResult txn = db.read();
-  if (!txn) return Found(fail(txn.error()));
-  const auto token = state::decode_token(txn->table(state::tokens_table).get(name));
-  if (txn->error()) return Found(fail(*txn->error()));
-  if (!token) return std::nullopt;
-  for (const state::TokenSecret& secret : token->secrets) {
+/// Log time stands still on a member that is cut off.
+LogTime time_for_reads(const ReadTxn& txn) {
+  const LogTime clock = std::chrono::floor<std::chrono::microseconds>(std::chrono::system_clock::now());
+  return std::max(clock, detail::applied_time(txn));
+}
+
+state::TokenLookup lookup_in(const Table& tokens) {
+  return [&tokens](std::string_view key) { return tokens.get(key); };
+}
+
+/// It is empty if this member does not know the text.
+using FoundHolder = std::optional<Result<detail::Caller>>;
+
+FoundHolder holder_of_token(const ReadTxn& txn, std::string_view name, std::string_view hash) {
+  const Table tokens = txn.table(state::tokens_table);
+  const auto token = state::decode_token(tokens.get(name)).value_or(state::StoredToken());
+  for (const state::TokenSecret& secret : token.secrets) {
     if (secret.hash != hash) continue;
-    const detail::Caller caller = detail::Callers::make(name, token->id, secret.id());
-    const auto valid = detail::Callers::token_of(caller, *txn);
-    return valid ? Found(caller) : fail(valid.error());
+    return detail::Callers::make(name, token.id, secret.id());
   }
+  if (state::has_expired_lately(Decoder(hash).u64(), lookup_in(tokens))) return fail(state::expired_token());
   return std::nullopt;
+}
+
+FoundHolder holder_of_sign_in(const ReadTxn& txn, const client::SignInText& text) {
+  if (text.end <= time_for_reads(txn)) return fail(state::expired_sign_in());
+  const std::string name = state::caller_name(text.issuer, text.user);
+  const std::string hash = net::sha256(text.digits);
+  const std::uint64_t id = Decoder(hash).u64();
+  const auto stored = state::decode_sign_in(txn.table(state::tokens_table).get(state::sign_in_key(name, id)));
+  if (!stored || stored->hash != hash || stored->end != text.end) return std::nullopt;
+  return detail::Callers::make(name, stored->issuer_id, id, stored->end);
+}
+
+FoundHolder holder_of(DB& db, std::string_view token) {
+  const auto name = client::name_of_token(token);
+  const auto text = client::SignInText::parse(token);
+  if (!name && !text) return fail(state::unknown_token());
+  const ReadResult txn = db.read();
+  if (!txn) return fail(txn.error());
+  FoundHolder found = name ? holder_of_token(*txn, *name, net::sha256(token)) : holder_of_sign_in(*txn, *text);
+  if (txn->error()) return fail(*txn->error());
+  if (!found || !*found) return found;
+  return detail::Callers::token_of(**found, *txn).map([&](const state::StoredToken&) { return **found; });
 }
 
 }  // namespace
 
-detail::Caller detail::Callers::make(std::string_view name, std::uint64_t id, std::uint64_t secret) {
+detail::Caller detail::Callers::make(std::string_view name, std::uint64_t id, std::uint64_t secret, LogTime end) {
   Caller caller;
-  caller.token_ = std::make_shared<const Caller::Token>(Caller::Token{std::string(name), id, secret});
+  caller.token_ = std::make_shared<const Held>(Held{{std::string(name), id, secret}, end});
   return caller;
 }
 
 Result<state::StoredToken> detail::Callers::token_of(const Caller& caller, const ReadTxn& txn) {
-  const auto row = txn.table(state::tokens_table).get(caller.name());
-  // Log time stands still on a member that is cut off.
-  const LogTime clock = std::chrono::floor<std::chrono::microseconds>(std::chrono::system_clock::now());
-  const LogTime now = std::max(clock, applied_time(txn));
+  const auto& held = static_cast<const Held&>(*caller.token_);
+  const LogTime now = time_for_reads(txn);
+  if (held.end <= now) return fail(state::expired_sign_in());
+  const Table tokens = txn.table(state::tokens_table);
+  auto token = state::token_of({.name = held.name, .id = held.id, .secret = held.secret}, lookup_in(tokens), now);
   if (txn.error()) return fail(*txn.error());
-  return state::token_of({.id = caller.token_->id, .secret = caller.token_->secret}, row, now);
+  return token;
 }
 
 Result<void> detail::Caller::check(const ReadTxn& txn, const Permission& wanted) const {
@@ -64,7 +95,10 @@ Result<state::CallerName> detail::Callers::admit(const Caller& caller, const Rea
   const auto token = token_of(caller, txn);
   if (!token) return fail(token.error());
   const bool is_confined = program.table_commands.contains(command);
-  if (!is_confined || token->rights.write.empty()) {
+  if (command == newer_tokens_command) {
+    if (auto allowed = state::permit_token_change(caller.name(), token->rights, Args(args)); !allowed)
+      return fail(allowed.error());
+  } else if (!is_confined || token->rights.write.empty()) {
     const Permission wanted =
         is_confined ? Permission{Permission::Kind::write, args.empty() || command.ends_with("batch") ? "*" : args[0]}
                     : Permission{Permission::Kind::command, command};
@@ -72,34 +106,45 @@ Result<state::CallerName> detail::Callers::admit(const Caller& caller, const Rea
       return fail(allowed.error());
   }
   state::CallerName logged{caller.name(), token->id, is_confined};
-  if (token->is_newer()) logged.secret = caller.token_->secret;
+  if (token->is_newer() || state::CallerParts::of(caller.name()).user) logged.secret = caller.token_->secret;
   return logged;
 }
 
 std::string detail::Callers::own_request_id(const Caller& caller, const std::string& id) {
   if (id.empty() || id.size() > state::request_id_bytes_max) return id;
   const bool fits = caller.name().size() + 1 + id.size() <= state::request_id_bytes_max;
+  if (state::CallerParts::of(caller.name()).user) {
+    const std::string whole = fmt::format("{}\t{}", caller.name(), id);  // a user's name may contain `/`, but no tab
+    return fits ? whole : ":" + net::sha256(whole);
+  }
   return fmt::format("{}{}{}", caller.name(), fits ? '/' : '#', fits ? id : net::sha256(id));
 }
 
 void model::sign_in(DB& db, std::string_view token, CompletionOf<Caller> done) {
-  const auto name = client::name_of_token(token);
-  if (!name) return done(fail(state::unknown_token()));
-  std::string hash = net::sha256(token);
-  if (auto known = holder_of(db, *name, hash)) return done(std::move(*known));
-  db.barrier([&db = db.pinned(), name = std::string(*name), hash = std::move(hash),
-              done = std::move(done)](const Result<Index>& reached) {
-    done(reached ? holder_of(db, name, hash).value_or(fail(state::unknown_token())) : fail(reached.error()));
+  if (auto known = holder_of(db, token)) return done(std::move(*known));
+  db.barrier([&db = db.pinned(), text = std::string(token), done = std::move(done)](const Result<Index>& reached) {
+    const Error unknown = client::name_of_token(text) ? state::unknown_token() : state::unknown_sign_in();
+    done(reached ? holder_of(db, text).value_or(fail(unknown)) : fail(reached.error()));
   });
 }
 
 Result<Subscription> model::on_revocation(DB& db, const Caller& caller, std::function<void()> revoked) {
   if (caller.name().empty()) return Subscription();
-  return db.subscribe({.table = std::string(state::tokens_table), .prefix = std::string(caller.name())},
-                      [&db = db.pinned(), caller, revoked = std::move(revoked)](const News&) {
-                        const ReadResult txn = db.read();  // a member that cannot read cannot tell
-                        if (!txn || !detail::Callers::token_of(caller, *txn)) revoked();
-                      });
+  const auto check =
+      std::make_shared<const FeedHandler>([&db = db.pinned(), caller, revoked = std::move(revoked)](const News&) {
+        const ReadResult txn = db.read();  // a member that cannot read cannot tell
+        if (!txn || !detail::Callers::token_of(caller, *txn)) revoked();
+      });
+  const auto follow = [&](std::string_view key, Subscription owned) {
+    return db.subscribe(
+        {.table = std::string(state::tokens_table), .prefix = std::string(key)},
+        [check, kept = std::make_shared<Subscription>(std::move(owned))](const News& news) { (*check)(news); });
+  };
+  const auto [name, id, secret] = detail::Callers::identity_of(caller);
+  const auto parts = state::CallerParts::of(name);
+  auto of_token = follow(parts.token, {});
+  if (!of_token || !parts.user) return of_token;
+  return follow(state::sign_in_key(name, secret), std::move(*of_token));
 }
 
 }  // namespace flotilla

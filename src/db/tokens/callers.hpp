@@ -14,7 +14,8 @@
 namespace flotilla::detail {
 
 struct Callers {
-  static Caller make(std::string_view name, std::uint64_t id, std::uint64_t secret);
+  /// `end` is that of a sign-in.
+  static Caller make(std::string_view name, std::uint64_t id, std::uint64_t secret, LogTime end = LogTime::max());
   /// Callers with the same identity have the same name and rights in every transaction.
   static std::tuple<std::string_view, std::uint64_t, std::uint64_t> identity_of(const Caller& caller) {
     if (!caller.token_) return {};
@@ -30,6 +31,12 @@ struct Callers {
   /// Returns a request id that no other token can use, so that none can take or try out those of others. One that is not
   /// allowed stays as it is.
   static std::string own_request_id(const Caller& caller, const std::string& id);
+
+ private:
+  /// What each Caller with a name points to.
+  struct Held : Caller::Token {
+    LogTime end;
+  };
 };
 
 }  // namespace flotilla::detail

@@ -38,7 +38,8 @@ model::TokenInfo info_of(std::string_view name, const state::StoredToken& token,
 Result<Bytes> tokens_after(const ReadTxn& txn, const Args& args) {
   std::vector<model::TokenInfo> page;
   std::size_t bytes = 0;
-  for (const auto [name, row] : txn.table(state::tokens_table).range(std::string(args[0]) + '\0')) {
+  for (const auto [name, row] :
+       txn.table(state::tokens_table).range(std::string(args[0]) + '\0', state::token_names_end)) {
     auto token = state::decode_token(row);
     if (!token) continue;
     page.push_back(info_of(name, *token, args.size() > 1));
@@ -50,9 +51,11 @@ Result<Bytes> tokens_after(const ReadTxn& txn, const Args& args) {
 
 Error explained(const Error& error) {
   if (error != Errc::unknown_command && error != Errc::version_unsupported) return error;
-  return {error.code(),
-          "named tokens work only once every voter has model::tokens, which needs version 1.1: " + error.message(),
-          error};
+  return {
+      error.code(),
+      "named tokens work only once every voter has model::tokens, which needs version 1.1 (in Python, tokens=True): " +
+          error.message(),
+      error};
 }
 
 template <class Database>

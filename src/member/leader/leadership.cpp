@@ -6,6 +6,7 @@
 #include "base/log_sink.hpp"
 #include "member/driver/context.hpp"
 #include "state/schema/steps.hpp"
+#include "state/values/sign_in_rows.hpp"
 
 namespace flotilla::member {
 
@@ -65,7 +66,7 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, SharedBytes& entry
   const auto version = common ? usable_version(name, *common) : common;
   if (!version) return fail(version.error());
   command_sets_.examine(name, payload);
-  const auto removes = [&] { return parts_.store.removes(name, *version); };
+  const auto removes = [&] { return parts_.store.removes(name, *version) && !state::is_sign_in_call(payload); };
   if (auto full = parts_.space.refuse(payload.size(), removes, parts_.driver.core())) {
     if (*full == Errc::map_full && parts_.find_larger_map(payload.size()))
       return fail(Errc::proposal_dropped, "the command waits for another leader, whose map may have room for it");

@@ -60,6 +60,11 @@ Error normalised_as_in_0_1(const Error& error) {
   return {is_kept ? error.errc() : Errc::command_failed, error.message().substr(0, error_text_bytes_max), error};
 }
 
+/// Whether a call that has ended with this error can still run under its request id, for example with a renewed sign-in.
+bool leaves_request_open(const CommandPayload& payload, const Error& error) {
+  return error == Errc::session_full || (payload.caller.secret && model::is_unknown_token(error));
+}
+
 /// Whether the caller has given the call a request id.
 bool is_named(const CommandPayload& payload) {
   return !payload.request.is_timer() && !payload.request.id.empty();
@@ -256,7 +261,7 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
   if (!ending->result && parts_.effects != nullptr) parts_.effects->cut(effects_before);
   if (const int code = payload.request.is_timer() && ending->is_early ? keep_timer() : 0; code != 0)
     return fail(lmdb::error_of(code, "keep a timer"));
-  if (is_named(payload) && (ending->result || ending->result.error() != Errc::session_full)) {
+  if (is_named(payload) && (ending->result || !leaves_request_open(payload, ending->result.error()))) {
     const int code =
         parts_.requests.store(rows(), payload, entry.index, time_of(entry), ending->result, ending->replicated_text);
     if (code != 0) return fail(lmdb::error_of(code, "remember a request"));

@@ -16,8 +16,7 @@ state::ReadersProgram& readers_program(const ReadTxn& txn) {
 
 /// The query was admitted in the same transaction, so its token is valid.
 model::Rights rights_of_reader(const ReadTxn& txn) {
-  auto token = state::decode_token(txn.table(state::tokens_table).get(txn.caller()));
-  return token ? std::move(token->rights) : model::Rights();
+  return state::rights_of_caller(txn.table(state::tokens_table), txn.caller());
 }
 
 }  // namespace

@@ -124,11 +124,14 @@ void WriteTxnState::begin_command(Term term, Index index, std::uint64_t time) {
 
 Result<void> WriteTxnState::act_for(const state::CallerName& caller, std::string_view command) {
   const auto tokens = catalog_->find(state::tokens_table);
-  auto token = state::token_of(caller, get(tokens == catalog_->end() ? 0 : tokens->second.dbi, caller.name),
-                               LogTime(std::chrono::microseconds(time_)));
+  const auto row_of = [this, table = tokens == catalog_->end() ? 0 : tokens->second.dbi](std::string_view key) {
+    return get(table, key);
+  };
+  auto token = state::token_of(caller, row_of, LogTime(std::chrono::microseconds(time_)));
   if (!token) return fail(token.error());
   caller_ = caller.name;
   spares_tokens_ = !is_tokens_command(command);
+  if (command == newer_tokens_command) return {};  // see permit_token_change()
   if (!caller.is_confined) return state::permit(caller_, token->rights, {Permission::Kind::command, command}, nullptr);
   confinement_ = std::move(token->rights);
   return {};

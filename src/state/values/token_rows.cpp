@@ -9,14 +9,17 @@
 #include "base/printable.hpp"
 #include "flotilla/cause.hpp"
 #include "flotilla/encoding.hpp"
+#include "flotilla/model/sign_ins.hpp"
+#include "state/values/sign_in_rows.hpp"
 
 namespace flotilla::state {
 namespace {
 
-constexpr std::size_t token_hash_bytes = 32;
 constexpr std::size_t rights_bytes_max = 64U << 10;
 constexpr std::size_t token_secrets_max = 8;
 constexpr std::chrono::days token_span_max{36'525};
+constexpr std::string_view expired_secrets_key = "~expired";
+constexpr std::size_t expired_secrets_max = 100;
 
 /// The form of release 1.1. Entries of that release must not understand more than it did.
 struct FirstRights {
@@ -57,15 +60,15 @@ Result<void> check_patterns(const model::Rights& rights) {
   return {};
 }
 
-Result<void> check_creation(const Args& args) {
-  if (!is_token_name(args[1])) {
+Result<void> check_creation(std::string_view name, std::string_view hash, std::string_view rights) {
+  if (!is_token_name(name)) {
     return fail(Errc::invalid_argument,
                 fmt::format("the name of a token has 1 to {} letters, digits or characters of `-_.@`, unlike {}",
-                            token_name_bytes_max, in_quotes(args[1])));
+                            token_name_bytes_max, in_quotes(name)));
   }
-  if (args[3].size() > rights_bytes_max)
+  if (rights.size() > rights_bytes_max)
     return fail(Errc::invalid_argument, "the rights of a token have at most 64 KiB");
-  return args[2].size() == token_hash_bytes ? Result<void>() : fail(unreadable_token());
+  return hash.size() == token_hash_bytes ? Result<void>() : fail(unreadable_token());
 }
 
 Result<Bytes> insert_token(WriteTxn& txn, std::string_view name, const model::Rights& rights, std::string_view row) {
@@ -76,7 +79,7 @@ Result<Bytes> insert_token(WriteTxn& txn, std::string_view name, const model::Ri
 }
 
 Result<Bytes> create_first_token(WriteTxn& txn, const Args& args) {
-  if (auto valid = check_creation(args); !valid) return fail(valid.error());
+  if (auto valid = check_creation(args[1], args[2], args[3]); !valid) return fail(valid.error());
   FirstToken token{Bytes(args[2]), {}, txn.time()};
   if (!decode_value(args[3], token.rights)) return fail(unreadable_token());
   const Bytes row = encode_value(token);
@@ -105,7 +108,7 @@ Result<void> add_secret(WriteTxn& txn, std::string_view name, StoredToken& token
 }
 
 Result<Bytes> create_newer_token(WriteTxn& txn, const Args& args) {
-  if (auto valid = check_creation(args); !valid) return fail(valid.error());
+  if (auto valid = check_creation(args[1], args[2], args[3]); !valid) return fail(valid.error());
   StoredToken token{.id = Decoder(args[2]).u64(), .created = txn.time()};
   if (!decode_value(args[3], token.rights) || (args.size() == 5 && !decode_value(args[4], token.lifetime)))
     return fail(unreadable_token());
@@ -119,8 +122,14 @@ std::optional<StoredToken> token_named(WriteTxn& txn, std::string_view name) {
 
 Result<Bytes> rotate_secret(WriteTxn& txn, const Args& args) {
   const std::string_view name = args[1];
-  auto token = token_named(txn, name);
-  if (!token || !token->secrets.back().works_at(txn.time())) return fail(missing_token(name));
+  auto token = working_token(txn, name);
+  if (!token) return fail(token.error());
+  if (token->is_declared) {
+    return fail(Errc::invalid_argument,
+                fmt::format("a program has declared {0}, so it has no text to rotate. To end its "
+                            "sign-ins, run `flotilla token sign-out {0}`",
+                            name));
+  }
   model::Rotation rotation;
   if (args[2].size() != token_hash_bytes || !decode_value(args[3], rotation.overlap) ||
       !decode_value(args[4], rotation.lifetime))
@@ -135,6 +144,7 @@ Result<Bytes> rotate_secret(WriteTxn& txn, const Args& args) {
                             token_secrets_max, name));
   }
   token->form = StoredToken().form;
+  if (rotation.overlap.count() == 0) ++token->generation;  // a thief may have issued sign-ins
   if (rotation.lifetime) token->lifetime = rotation.lifetime;
   if (auto added = add_secret(txn, name, *token, args[2]); !added) return fail(added.error());
   txn.table(tokens_table).put(name, encode_value(*token));
@@ -153,16 +163,37 @@ Result<Bytes> remove_newer_token(WriteTxn& txn, std::string_view name) {
   return remove_token(txn, name);
 }
 
+std::vector<std::uint64_t> expired_secrets(std::optional<std::string_view> row) {
+  std::vector<std::uint64_t> ids;
+  if (row && !decode_value(*row, ids)) ids.clear();
+  return ids;
+}
+
+void remember_expiry(WriteTable tokens, const TokenSecret& secret) {
+  std::vector<std::uint64_t> ids = expired_secrets(tokens.get(expired_secrets_key));
+  if (ids.size() >= expired_secrets_max) ids.erase(ids.begin());
+  ids.push_back(secret.id());
+  tokens.put(expired_secrets_key, encode_value(ids));
+}
+
 /// This does not look at the time, because a restore that sets the time back moves only the timer.
 void expire_secret(WriteTxn& txn, std::string_view name, std::string_view id) {
   const auto is_meant = [id](const TokenSecret& secret) { return std::to_string(secret.id()) == id; };
   auto token = token_named(txn, name);
   if (!token) return;
+  for (const TokenSecret& secret : token->secrets) {
+    if (is_meant(secret)) remember_expiry(txn.table(tokens_table), secret);
+  }
   if (is_meant(token->secrets.back())) {
     txn.table(tokens_table).remove(name);
   } else if (std::erase_if(token->secrets, is_meant) > 0) {
     txn.table(tokens_table).put(name, encode_value(*token));
   }
+}
+
+void reduce_for_user(model::Rights& rights) {
+  rights.administer = false;
+  std::erase(rights.commands, model::sign_in_right);
 }
 
 }  // namespace
@@ -184,16 +215,38 @@ std::optional<StoredToken> decode_token(std::optional<std::string_view> row) {
   return token;
 }
 
-Result<StoredToken> token_of(const CallerName& caller, std::optional<std::string_view> row, LogTime time) {
-  auto token = decode_token(row);
-  if (!token || token->id != caller.id) return fail(unknown_token());
-  const auto is_shown = [&](const TokenSecret& secret) {
-    return secret.id() == caller.secret && secret.works_at(time);
-  };
+Result<StoredToken> token_of(const CallerName& caller, const TokenLookup& row_of, LogTime time) {
+  if (CallerParts::of(caller.name).user) {
+    auto issuer = issuer_of(caller, row_of, time);
+    if (issuer) reduce_for_user(issuer->rights);
+    return issuer;
+  }
+  auto token = decode_token(row_of(caller.name));
+  if (token && token->id != caller.id) token.reset();
   // A member of release 1.1 applies a call without a secret too, and finds no token in a newer row.
-  const bool is_valid = caller.secret ? std::ranges::any_of(token->secrets, is_shown) : !token->is_newer();
-  if (!is_valid) return fail(unknown_token());
-  return std::move(*token);
+  if (!caller.secret)
+    return token && !token->is_newer() ? Result<StoredToken>(std::move(*token)) : fail(unknown_token());
+  if (token) {
+    const auto is_shown = [&](const TokenSecret& secret) { return secret.id() == caller.secret; };
+    if (const auto shown = std::ranges::find_if(token->secrets, is_shown); shown != token->secrets.end())
+      return shown->works_at(time) ? Result<StoredToken>(std::move(*token)) : fail(expired_token());
+  }
+  return fail(has_expired_lately(*caller.secret, row_of) ? expired_token() : unknown_token());
+}
+
+bool has_expired_lately(std::uint64_t secret, const TokenLookup& row_of) {
+  return std::ranges::count(expired_secrets(row_of(expired_secrets_key)), secret) > 0;
+}
+
+model::Rights rights_of_caller(const Table& tokens, std::string_view caller) {
+  const auto parts = CallerParts::of(caller);
+  model::Rights rights = decode_token(tokens.get(parts.token)).value_or(StoredToken()).rights;
+  if (parts.user) reduce_for_user(rights);
+  return rights;
+}
+
+Error expired_token() {
+  return {Errc::invalid_argument, "the named token has expired", detail::Cause::unknown_token};
 }
 
 Error unknown_token() {
@@ -221,6 +274,54 @@ std::vector<std::string> revocation_args(std::string_view name) {
   return {"revoke", std::string(name)};
 }
 
+std::vector<std::string> declaration_args(std::string_view name, const model::Rights& rights) {
+  return {"declare", std::string(name), encode_value(rights)};
+}
+
+Result<void> permit_token_change(std::string_view caller, const model::Rights& rights, const Args& args) {
+  const bool issues = args.size() == 5 && args[0] == "sign_in";
+  const bool ends = args.size() >= 2 && args[0] == "sign_out";
+  if (rights.administer || (!issues && !ends))
+    return permit(caller, rights, {model::Permission::Kind::command, newer_tokens_command}, nullptr);
+  const auto own = CallerParts::of(caller);
+  const bool is_own_user = ends && args.size() > 2 && own.user == args[2];
+  const bool has_right = std::ranges::count(rights.commands, std::string_view(model::sign_in_right)) > 0;
+  if (own.token == args[1] && (has_right || is_own_user)) return {};
+  return fail(
+      Errc::invalid_argument,
+      fmt::format(
+          "{}: {} may not {} these sign-ins. That needs the token {} with the command `{}`, or the right `administer`",
+          detail::row_of(detail::Cause::missing_right).phrase, caller, issues ? "issue" : "end", in_quotes(args[1]),
+          model::sign_in_right),
+      detail::Cause::missing_right);
+}
+
+Result<StoredToken> working_token(WriteTxn& txn, std::string_view name) {
+  auto token = token_named(txn, name);
+  if (!token || !token->secrets.back().works_at(txn.time())) return fail(missing_token(name));
+  return std::move(*token);
+}
+
+Result<StoredToken> declare_token(WriteTxn& txn, std::string_view name, std::string_view rights) {
+  TokenSecret secret;
+  while (secret.hash.size() < token_hash_bytes) Encoder(secret.hash).u64(txn.random());
+  if (auto valid = check_creation(name, secret.hash, rights); !valid) return fail(valid.error());
+  StoredToken token = token_named(txn, name).value_or(
+      StoredToken{.id = secret.id(), .created = txn.time(), .secrets = {secret}, .is_declared = true});
+  if (!token.is_declared) {
+    return fail(Errc::invalid_argument,
+                fmt::format("there is already a token named {}, whose holder would get these rights. "
+                            "Revoke it, or leave out Issuer::rights",
+                            name));
+  }
+  if (!decode_value(rights, token.rights)) return fail(unreadable_token());
+  if (auto valid = check_patterns(token.rights); !valid) return fail(valid.error());
+  // A write would wake the watches and live queries of all its users.
+  WriteTable tokens = txn.table(tokens_table);
+  if (const Bytes row = encode_value(token); tokens.get(name) != row) tokens.put(name, row);
+  return token;
+}
+
 Result<Bytes> change_tokens(WriteTxn& txn, const Args& args) {
   if (args.size() == 4 && args[0] == "create") return create_first_token(txn, args);
   if (args.size() == 2 && args[0] == "revoke") return remove_token(txn, args[1]);
@@ -228,6 +329,15 @@ Result<Bytes> change_tokens(WriteTxn& txn, const Args& args) {
 }
 
 Result<Bytes> change_newer_tokens(WriteTxn& txn, const Args& args) {
+  if (const std::string_view caller = txn.caller(); !caller.empty()) {
+    const auto allowed = permit_token_change(caller, rights_of_caller(txn.table(tokens_table), caller), args);
+    if (!allowed) return fail(allowed.error());
+  }
+  if ((args.size() == 5 || args.size() == 6) && args[0] == "sign_in") return add_sign_in(txn, args);
+  if (args.size() >= 2 && args.size() <= 4 && args[0] == "sign_out") return sign_out(txn, args);
+  if (args.size() == 1 && args[0] == "sweep") return sweep_sign_ins(txn), Bytes();
+  if (args.size() == 3 && args[0] == "declare")
+    return declare_token(txn, args[1], args[2]).map([](const StoredToken&) { return Bytes(); });
   if ((args.size() == 4 || args.size() == 5) && args[0] == "create") return create_newer_token(txn, args);
   if (args.size() == 5 && args[0] == "rotate") return rotate_secret(txn, args);
   if (args.size() == 2 && args[0] == "revoke") return remove_newer_token(txn, args[1]);

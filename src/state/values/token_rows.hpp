@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,6 +14,10 @@
 #include "state/values/rights.hpp"
 
 namespace flotilla::state {
+
+inline constexpr std::size_t token_hash_bytes = 32;
+/// The names of all tokens sort before this key, and the table's other rows after it.
+inline constexpr std::string_view token_names_end = "~";
 
 /// One text of a token.
 struct TokenSecret {
@@ -31,14 +36,24 @@ struct StoredToken {
   LogTime created = {};
   std::vector<TokenSecret> secrets = {};  ///< the oldest first; never empty
   std::optional<std::chrono::milliseconds> lifetime = {};
+  std::uint64_t generation = 0;  ///< its sign-ins work only while this stays the same
+  bool is_declared = false;      ///< its hash is random, so that it has no text
 
   bool is_newer() const { return form > 1; }
 };
 /// Returns nullopt if there is no row, or if it is no token.
 std::optional<StoredToken> decode_token(std::optional<std::string_view> row);
-/// Returns the token in this row, if it is that of the caller, whose secret works at this time. Error: unknown_token().
-Result<StoredToken> token_of(const CallerName& caller, std::optional<std::string_view> row, LogTime time);
+/// Reads a row of the table of tokens.
+using TokenLookup = std::function<std::optional<std::string_view>(std::string_view key)>;
+/// Returns the caller's token, if its secret works at this time. For a sign-in, that is the issuer with the user's rights. Errors: see
+/// model::is_unknown_token().
+Result<StoredToken> token_of(const CallerName& caller, const TokenLookup& row_of, LogTime time);
 Error unknown_token();
+/// Returns whether this secret is one of the last that timers have removed.
+bool has_expired_lately(std::uint64_t secret, const TokenLookup& row_of);
+Error expired_token();
+/// Requires: token_of() has accepted the caller in the same transaction.
+model::Rights rights_of_caller(const Table& tokens, std::string_view caller);
 
 /// Whether release 1.1 lacks one of these rights.
 bool are_newer(const model::Rights& rights);
@@ -48,6 +63,12 @@ std::vector<std::string> creation_args(std::string_view name, std::string_view h
                                        std::optional<std::chrono::milliseconds> lifetime = {});
 std::vector<std::string> rotation_args(std::string_view name, std::string_view hash, const model::Rotation& rotation);
 std::vector<std::string> revocation_args(std::string_view name);
+std::vector<std::string> declaration_args(std::string_view name, const model::Rights& rights);
+/// Which right the newer command needs depends on its arguments, so it calls this itself.
+Result<void> permit_token_change(std::string_view caller, const model::Rights& rights, const Args& args);
+/// Parts of that command. The first one fails with not_found, and the second one takes encoded rights.
+Result<StoredToken> working_token(WriteTxn& txn, std::string_view name);
+Result<StoredToken> declare_token(WriteTxn& txn, std::string_view name, std::string_view rights);
 Result<Bytes> change_tokens(WriteTxn& txn, const Args& args);
 Result<Bytes> change_newer_tokens(WriteTxn& txn, const Args& args);
 

@@ -1,0 +1,135 @@
+// Issues and ends sign-ins: see flotilla/model/sign_ins.hpp.
+#include "flotilla/model/sign_ins.hpp"
+
+#include <tuple>
+#include <utility>
+
+#include "base/codec.hpp"
+#include "client/token_text.hpp"
+#include "db/tokens/callers.hpp"
+#include "flotilla/client.hpp"
+#include "net/tls/secrets.hpp"
+#include "state/txn/table_access.hpp"
+#include "state/values/sign_in_rows.hpp"
+
+namespace flotilla {
+namespace {
+
+template <class Database>
+Result<Bytes> call_for_sign_ins(Database& database, const std::vector<std::string>& args) {
+  return database.command_until_known(newer_tokens_command, args).map_error(detail::SignInCall::explained);
+}
+
+template <class Database>
+Result<void> change_sign_ins(Database& database, const std::vector<std::string>& args) {
+  return call_for_sign_ins(database, args).map([](const Bytes&) {});
+}
+
+template <class Database>
+Result<void> declare_issuer_on(Database& database, const model::Issuer& issuer) {
+  if (!issuer.rights) return fail(Errc::invalid_argument, "set Issuer::rights to declare an issuer");
+  return change_sign_ins(database, state::declaration_args(issuer.name, *issuer.rights));
+}
+
+template <class Database>
+Result<model::SignIn> issue_on(Database& database, const detail::SignInCall& call) {
+  return call_for_sign_ins(database, call.args).and_then([&](const Bytes& result) { return call.issued(result); });
+}
+
+Error no_sign_in() {
+  return {Errc::invalid_argument, "the token is not that of a sign-in"};
+}
+
+template <class Database>
+Result<void> end_sign_in_on(Database& database, std::string_view token) {
+  const auto text = client::SignInText::parse(token);
+  if (!text) return fail(no_sign_in());
+  const std::string hash = net::sha256(text->digits);
+  return change_sign_ins(database, state::sign_out_args({text->issuer, text->user}, Decoder(hash).u64()));
+}
+
+}  // namespace
+
+namespace detail {
+
+SignInCall SignInCall::issue(const model::Issuer& issuer, std::string_view user, std::chrono::milliseconds lifetime) {
+  const std::string secret = client::new_token_digits();
+  return {state::sign_in_args(issuer.name, user, net::sha256(secret), lifetime, issuer.rights), secret};
+}
+
+SignInCall SignInCall::end(std::string_view issuer, std::string_view user) {
+  return {state::sign_out_args({issuer, user})};
+}
+
+Result<SignInCall> SignInCall::end(const Caller& caller) {
+  const auto [name, id, secret] = Callers::identity_of(caller);
+  const auto parts = state::CallerParts::of(name);
+  if (!parts.user) return fail(no_sign_in());
+  return SignInCall{state::sign_out_args(parts, secret)};
+}
+
+std::string_view SignInCall::command() {
+  return newer_tokens_command;
+}
+
+Error SignInCall::explained(const Error& error) {
+  if (error != Errc::unknown_command) return error;
+  return {error.code(),
+          "sign-ins work only once every voter has model::tokens of release 1.2 (in Python, tokens=True): " +
+              error.message(),
+          error};
+}
+
+Result<model::SignIn> SignInCall::issued(std::string_view result) const {
+  client::SignInText text{.issuer = args.at(1), .user = args.at(2), .digits = digits};
+  if (!decode_value(result, text.end))
+    return fail(Errc::version_unsupported, "this program does not understand the sign-in; update it");
+  return model::SignIn{text.text(), text.end, state::caller_name(text.issuer, text.user)};
+}
+
+}  // namespace detail
+
+Result<void> model::declare_issuer(DB& db, const Issuer& issuer) {
+  return declare_issuer_on(db, issuer);
+}
+Result<void> model::declare_issuer(Client& client, const Issuer& issuer) {
+  return declare_issuer_on(client, issuer);
+}
+Result<model::SignIn> model::issue_sign_in(DB& db, const Issuer& issuer, std::string_view user,
+                                           std::chrono::milliseconds lifetime) {
+  return issue_on(db, detail::SignInCall::issue(issuer, user, lifetime));
+}
+Result<model::SignIn> model::issue_sign_in(Client& client, const Issuer& issuer, std::string_view user,
+                                           std::chrono::milliseconds lifetime) {
+  return issue_on(client, detail::SignInCall::issue(issuer, user, lifetime));
+}
+Result<void> model::end_sign_in(DB& db, std::string_view token) {
+  return end_sign_in_on(db, token);
+}
+Result<void> model::end_sign_in(Client& client, std::string_view token) {
+  return end_sign_in_on(client, token);
+}
+Result<void> model::end_sign_ins(DB& db, std::string_view issuer, std::string_view user) {
+  return change_sign_ins(db, state::sign_out_args({issuer, user}));
+}
+Result<void> model::end_sign_ins(Client& client, std::string_view issuer, std::string_view user) {
+  return change_sign_ins(client, state::sign_out_args({issuer, user}));
+}
+void model::end_sign_ins(WriteTxn& txn, std::string_view issuer, std::string_view user) {
+  // The guard keeps callers from gaining rights, which a removal cannot give them.
+  state::remove_sign_ins(detail::TableAccess::unguarded(txn.table(state::tokens_table)), issuer, user);
+}
+Result<void> model::end_all_sign_ins(DB& db, std::string_view issuer) {
+  return change_sign_ins(db, state::sign_out_args({issuer}));
+}
+Result<void> model::end_all_sign_ins(Client& client, std::string_view issuer) {
+  return change_sign_ins(client, state::sign_out_args({issuer}));
+}
+
+std::optional<std::string> model::user_of(std::string_view caller, std::string_view issuer) {
+  const auto parts = state::CallerParts::of(caller);
+  if (!parts.user || parts.token != issuer) return std::nullopt;
+  return std::string(*parts.user);
+}
+
+}  // namespace flotilla
