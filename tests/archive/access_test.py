@@ -183,6 +183,33 @@ class Tokens(HistoryCase):
                 self.ask(restored, *line.split()[1:])
         self.assertEqual([restored.http('GET', '/tables', '', token)[0] for token in tokens.values()], [401, 401, 200])
 
+    def sign_in(self, issuer, user):
+        answer = self.served.http('POST', '/sign-ins', json.dumps({'user': user, 'seconds': 3600}), issuer)[1]
+        return f'Authorization:Bearer {json.loads(answer)["token"]}'
+
+    def test_a_restore_counts_the_sign_ins_that_it_revives(self):
+        web = self.token('web', '--command', 'flotilla:sign_in')
+        ann, bob = self.sign_in(web, 'ann'), self.sign_in(web, 'bob')
+        self.verb('backup', self.files / 'backup')
+        self.verb('token', 'sign-out', 'web', '--user', 'ann')
+        self.assertNotEqual(
+            self.program.attempt('token', 'sign-out', 'web', '-c', self.served.address, '--user', '').returncode, 0)
+        self.assertEqual([self.served.http('GET', '/tables', '', one)[0] for one in (ann, bob)], [401, 200])
+        told = self.program.run('restore', self.files / 'backup', self.vacant('new'))
+        self.assertRegex(told, r'sign-ins of web \(2\).*\n  flotilla token sign-out web\n')
+        restored = self.serve(application('clearing'), 'new')
+        self.assertEqual(restored.http('GET', '/tables', '', ann)[0], 200)
+        self.ask(restored, 'token', 'sign-out', 'web')
+        self.assertEqual([restored.http('GET', '/tables', '', one)[0] for one in (ann, bob, web)], [401, 401, 200])
+
+    def test_sign_ins_reach_no_consumer_and_no_export(self):
+        self.verb('consumer', 'create', 'all')
+        self.sign_in(self.token('web', '--command', 'flotilla:sign_in'), 'ann')
+        self.settle()
+        for shown in self.verb('follow', 'all', '--once'), self.verb('export', '--all'):
+            self.assertIn('marks', shown)
+            self.assertNotIn('web:ann', shown)
+
 
 class DamagedLog(ArchiveCase):
     def test_an_only_member_drops_the_damage_and_starts_again(self):

@@ -9,6 +9,7 @@
 #include "flotilla/client.hpp"
 #include "flotilla/flotilla.hpp"
 #include "flotilla/model.hpp"
+#include "flotilla/model/sign_ins.hpp"
 #include "support/eventually.hpp"
 #include "support/temp_dir.hpp"
 
@@ -28,6 +29,7 @@ constexpr Command<void(std::int64_t, std::string)> write_note{"write_note"};
 constexpr model::Query<std::size_t(std::string)> count_notes{"count_notes"};
 
 constexpr model::Query<model::Page<std::int64_t, Note>(Bytes)> my_notes{"my_notes"};
+constexpr model::Query<std::string()> greeting{"greeting"};
 
 Commands program() {
   Commands commands;
@@ -43,6 +45,11 @@ Commands program() {
     if (old && old->author != txn.caller()) return fail(Errc::command_failed, "this note is not yours");
     notes(txn).put(id, {std::string(txn.caller()), text});
     return {};
+  });
+  commands.add(greeting, [](model::Reader txn) -> Result<std::string> {
+    const std::optional<std::string> user = model::user_of(txn, "web");
+    if (!user) return fail(Errc::command_failed, "please sign in");
+    return "Hello, " + *user;
   });
   return commands;
 }
@@ -73,6 +80,13 @@ TEST_CASE("queries and tokens work as their guides say") {
   CHECK((local == 101U && latest == 101U && remote == 101U));
   const auto first = client.query(my_notes, "").value();
   CHECK(client.query(my_notes, first.next).value().rows.size() == 1);
+
+  const model::Issuer web{"web", model::Rights{.commands = {"write_note"}, .queries = {"my_notes", "greeting"}}};
+  const model::SignIn sign_in = model::issue_sign_in(db, web, "1042", std::chrono::hours(1)).value();
+
+  Client user = Client::open({.addresses = {address}, .token = sign_in.token}).value();
+  CHECK(user.query(greeting).value() == "Hello, 1042");
+  CHECK_FALSE(client.query(greeting));
 }
 
 }  // namespace

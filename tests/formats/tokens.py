@@ -23,6 +23,24 @@ def names_of_tokens(member):
     return [one['name'] for one in json.loads(member.run('token', 'list', '--json'))]
 
 
+def ask_for_sign_in(member, seconds=3600, user='a/b'):
+    return member.http('POST', '/sign-ins', json.dumps({'issuer': 'plain', 'user': user, 'seconds': seconds}))
+
+
+def sign_in(member, *terms):
+    return json.loads(ask_for_sign_in(member, *terms)[1])['token']
+
+
+def end_sign_ins(member):
+    """Leaves none, because it would expire while the golden files age."""
+    check_all([member], [sign_in(member)], 204, 'PUT')
+    check_all([member], [sign_in(member)], 204, 'DELETE', '/sign-in')
+    member.run('token', 'sign-out', 'plain', '--user', 'a/b')
+    member.run('token', 'sign-out', 'mortal')
+    sign_in(member, 1)
+    wait_until('the sign-in is removed', lambda: '~sweep' not in member.run('export', 'flotilla:tokens'))
+
+
 def make_tokens(member):
     """Returns a token of the first form, and newer ones. Each has written a row."""
     def create(*words):
@@ -34,6 +52,7 @@ def make_tokens(member):
     member.run('token', 'revoke', 'revoked')
     member.run('consumer', 'create', 'c', '--table', 't')
     wait_until('the token has expired', lambda: 'expired' not in names_of_tokens(member))
+    end_sign_ins(member)
     check_all([member], tokens, 204, 'PUT')
     return tokens
 
@@ -63,8 +82,6 @@ def check_golden(program, directory):
     with tarfile.open(GOLDEN) as archive:
         archive.extractall(directory)
     expected = json.loads((directory / 'expected.json').read_text())
-    for listed in expected['stored'][0]:
-        listed.setdefault('sql', False)  # no stored token gains this right
     for verb, source in ('restore', 'backup'), ('replay', 'data'):  # a replay also compares the digests
         program.run(verb, directory / source, directory / verb)
         with Member(program, directory / verb) as member:
@@ -99,6 +116,8 @@ def check_refused(new):
                   ('rotate', 'plain')):
         why = new.program.attempt('token', '-c', new.address, *words).stderr
         require('release 1.2' in ' '.join(why.split()), f'{words} is refused with: {why}')
+    status, why, _ = ask_for_sign_in(new)
+    require(status == 501 and 'release 1.2' in why, f'a sign-in is refused with {status}: {why}')
     for action in 'create', 'remove':
         new.run('consumer', action, 'early')
 
@@ -121,6 +140,8 @@ def check_beside_1_1(old, new, directory):
         voter.kill()
         plain, *newer = make_tokens(first)
         newer.insert(0, first.run('token', 'create', 'analyst', '--sql', '--write', 't'))
+        newer.insert(0, sign_in(first))
+        brief_user = sign_in(first, 2, 'brief')
         brief = first.run('token', 'create', 'brief', '--read', 't', '--lifetime', '2s')
         restart(voter, old)
         for leader in voter, first:
@@ -131,18 +152,21 @@ def check_beside_1_1(old, new, directory):
             check_all([voter, learner], [*newer, brief], 401)
             check_all([first], newer, 200)
             require(all(status_of(first, token, 'PUT') >= 400 for token in newer), 'a newer token has written')
-        wait_until('the token has expired', lambda: status_of(first, brief) == 401)
+        wait_until('the token has expired', lambda: status_of(first, brief) == status_of(first, brief_user) == 401)
+        require(names_of_tokens(voter) == ['plain'], 'an old member takes other rows for tokens')
         require('mortal' in old.run('token', 'list', '-c', first.address), 'an old client misses a token')
         require(voter.run('follow', 'c', '--once'), 'an old member does not serve the consumer')
         first.run('token', 'revoke', 'watcher')
         check_all([first], [newer.pop()], 401)
+        voter.kill()
+        restart(voter, old)
         check_agreement(members)
         voter.close()
         restart(voter, new)
         check_all([voter], newer, 204, 'PUT')
         wait_until('the expired token is removed', lambda: 'brief' not in names_of_tokens(first))
         check_agreement(members)
-    print('ok  a voter and a learner of release 1.1 refuse newer tokens, and keep the same data', flush=True)
+    print('ok  a voter and a learner of release 1.1 refuse newer tokens and sign-ins, and keep the same data', flush=True)
 
 
 if __name__ == '__main__':

@@ -12,8 +12,8 @@
 #include "flotilla/model/consumers.hpp"
 #include "flotilla/model/functions.hpp"
 #include "flotilla/model/recorded.hpp"
-#include "model/remote.hpp"
 #include "model/shop.hpp"
+#include "model/token_holders.hpp"
 #include "net/authority.hpp"
 #include "net/links/mux.hpp"
 #include "services/change.hpp"
@@ -25,34 +25,6 @@ namespace flotilla::model_test::remote::tokens {
 namespace {
 
 using client::Ask;
-
-Commands with_tokens() {
-  return program().add(model::tokens);
-}
-
-Client client_with(const std::vector<Address>& addresses, const std::string& token) {
-  return Client::open({.addresses = addresses,
-                       .timeout = patience,
-                       .log_sink = [](LogLevel, std::string_view) {},
-                       .token = token})
-      .value();
-}
-
-Client client_of(test::Cluster& cluster, const std::string& name, const model::Rights& rights) {
-  return client_with(cluster.addresses(), model::create_token(cluster[0], name, rights).value());
-}
-
-model::Caller caller_of(DB& db, const std::string& token) {
-  std::promise<Result<model::Caller>> found;
-  model::sign_in(db, token, [&](Result<model::Caller> caller) { found.set_value(std::move(caller)); });
-  return found.get_future().get().value();
-}
-
-template <class T>
-bool lacks(const Result<T>& result, std::string_view words) {
-  return fails_with(result, Errc::invalid_argument, words) && model::is_denied(result.error()) &&
-         !model::is_unknown_token(result.error());
-}
 
 /// A connection that sends what a test wants, even if a Client would not.
 class Wire {
@@ -453,14 +425,6 @@ TEST_CASE("tokens are refused while a voter's program lacks them") {
   CHECK(cluster[0].call_until_known(sign("k"), {.caller = alice}).value() == "alice");
 }
 
-/// Its command `hold` keeps a member from applying later entries until `go`.
-Commands holding(const std::shared_future<void>& go) {
-  return with_tokens().add("hold", [go](WriteTxn&, const Args&) -> Result<Bytes> {
-    if (go.valid()) go.wait();
-    return Bytes();
-  });
-}
-
 std::future<Result<Bytes>> begin_rotation(DB& db, std::chrono::milliseconds overlap) {
   return db.command("__tokens_1.2", state::rotation_args("alice", std::string(32, 'x'), {overlap}));
 }
@@ -544,7 +508,17 @@ TEST_CASE("an expired token reads nothing, even while log time stands still") {
   REQUIRE_OK(db.command("rotate_without_timer", state::rotation_args("alice", std::string(32, 'x'), {20ms})).get());
   std::this_thread::sleep_until(model::list_tokens(db).value().at(0).overlap_ends.value());
   CHECK(fails_with(alice.check(db.read().value(), {model::Permission::Kind::nothing}), Errc::invalid_argument,
-                   "revoked"));
+                   "the named token has expired"));
+}
+
+TEST_CASE("an expired token is called so after its removal, in words that each client knows") {
+  test::Cluster cluster(1, patient, with_tokens());
+  const std::string token = model::create_token(cluster[0], "alice", {}, 1ms).value();
+  test::eventually([&] { return model::list_tokens(cluster[0]).value().empty(); });
+  CHECK(fails_with(client_with(cluster.addresses(), token).query(who_asks), Errc::invalid_argument, "has expired"));
+  StreamMux mux = StreamMux::open({}).value();
+  Wire old(mux, cluster.addresses()[0], net::token_clients_tag);
+  CHECK(fails_with(old.ask(Ask::hello, token), Errc::invalid_argument, "the named token is unknown or revoked"));
 }
 
 TEST_CASE("expiry ends an idle subscription, and frees the name") {

@@ -2,9 +2,11 @@
 #include <map>
 #include <set>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
+#include "flotilla/model/sign_ins.hpp"
 #include "http/exchange/routes.hpp"
 #include "http/request/admission.hpp"
 #include "lib/http/shop.hpp"
@@ -25,10 +27,11 @@ const std::map<std::string, model::Rights> holders = {
     {"monitor", {.monitor = true}},
     {"consumer", {.consume = {"*"}}},
     {"analyst", {.sql = true}},
+    {"issuer", {.commands = {model::sign_in_right}}},
     {"admin", {.administer = true}},
 };
-const Names everybody = {"nobody", "stranger", "caller",   "asker",   "reader",
-                         "writer", "monitor",  "consumer", "analyst", "admin"};
+const Names everybody = {"nobody",  "stranger", "caller",  "asker", "reader", "writer",
+                         "monitor", "consumer", "analyst", "admin", "issuer"};
 const Names readers = {"reader", "writer"};
 
 struct Attempt {
@@ -73,6 +76,10 @@ std::map<std::string, std::vector<Attempt>> attempts() {
       {"DELETE /consumers/{name}", {{"/consumers/c", {"admin"}, 501}}},
       {"GET /consumers/{name}/events", {{"/consumers/c/events", {"writer", "consumer"}, 404}}},
       {"POST /consumers/{name}/acknowledge", {{"/consumers/c/acknowledge?position=1", {"writer", "consumer"}, 404}}},
+      {"POST /sign-ins",
+       {{"/sign-ins", {"issuer", "admin"}, 200, R"({"user":"bob","seconds":3600,"issuer":"issuer"})"}}},
+      {"DELETE /sign-ins/{user}", {{"/sign-ins/bob?issuer=issuer", {"issuer", "admin"}, 204}}},
+      {"DELETE /sign-in", {{"/sign-in?issuer=issuer", everybody, 400}}},
       {"GET /healthz", {{"/healthz", everybody}}},
       {"GET /readyz", {{"/readyz", everybody}}},
       {"GET /status", {{"/status", {"admin", "monitor"}}}},
@@ -98,6 +105,26 @@ struct Credential {
   int refusal = 0;  ///< the status with which everything but the probes is refused; 0: it has all rights
 };
 
+std::string sign_in_of(Server& server, const model::Issuer& issuer) {
+  return model::issue_sign_in(server.db(), issuer, "ann", 1h).value().token;
+}
+
+std::string expired_sign_in_of(Server& server, const model::Issuer& issuer) {
+  const model::SignIn brief = model::issue_sign_in(server.db(), issuer, "ann", 1ms).value();
+  std::this_thread::sleep_until(brief.expires);
+  return brief.token;
+}
+
+/// Each has the name of the holder whose rights it must have.
+void add_sign_ins(Server& server, std::vector<Credential>& all) {
+  for (const char* const name : {"caller", "asker", "writer"})
+    all.push_back({name, bearer(sign_in_of(server, {name})), 403});
+  for (const char* const name : {"issuer", "admin"}) all.push_back({"nobody", bearer(sign_in_of(server, {name})), 403});
+  all.push_back({"expired", bearer(expired_sign_in_of(server, {"writer"})), 401});
+  all.push_back({"ended", bearer(sign_in_of(server, {"reader"})), 401});
+  REQUIRE(model::end_sign_ins(server.db(), "reader", "ann"));
+}
+
 std::vector<Credential> credentials_of(Server& server, bool has_token) {
   const int without_token = has_token ? 401 : 0;  // the test is a loopback client
   std::vector<Credential> all = {{"none", "", without_token},
@@ -107,6 +134,7 @@ std::vector<Credential> credentials_of(Server& server, bool has_token) {
                                  {"revoked", server.token("revoked", {{"*"}, {"*"}, {"*"}, {"*"}, true}), 401}};
   server.revoke("revoked");
   for (const auto& [name, rights] : holders) all.push_back({name, server.token(name, rights), 403});
+  if (!has_token) add_sign_ins(server, all);
   return all;
 }
 
@@ -181,6 +209,38 @@ TEST_CASE("commands and queries know who calls them, also if the token changes w
   server.revoke("ann");
   client.ask("GET", "/", ann);
   CHECK(status_of(client.head()) == 401);
+}
+
+TEST_CASE("sign-ins are issued and ended over HTTP") {
+  Server server({.heartbeat = 1h});
+  const std::string web = server.token("web", {.commands = {"whoami", model::sign_in_right}, .read = {"t"}});
+  const auto issue = [&] {
+    const std::string body =
+        body_of(server.ask("POST", "/sign-ins", R"({"user":"a/b","seconds":3600})", web + "Idempotency-Key: k\r\n"));
+    REQUIRE_MESSAGE(has(body, R"(","caller":"web:a/b","expires_us":)"), body);
+    const std::size_t begin = body.find("flt_");
+    return bearer(body.substr(begin, body.find('"', begin) - begin));
+  };
+  const std::string phone = issue();
+  const std::string laptop = issue();
+  Connection watch(server, "GET", "/tables/t?watch", phone);
+  watch.until("event: complete");
+  CHECK(status_of(server.ask("DELETE", "/sign-in", "", phone)) == 204);
+  CHECK(has(watch.rest(), "the sign-in is unknown or revoked"));
+  CHECK(status_of(server.ask("DELETE", "/sign-in", "", web)) == 400);
+  CHECK(status_of(server.ask("DELETE", "/sign-ins/", "", web)) >= 400);
+  CHECK(status_of(server.ask("DELETE", "/sign-ins/a", "", laptop)) == 403);
+  CHECK(has(server.ask("POST", "/commands/whoami", "", laptop), R"("web:a/b")"));
+  CHECK(status_of(server.ask("DELETE", "/sign-ins/a%2Fb", "", laptop)) == 204);
+  CHECK(status_of(server.ask("POST", "/commands/whoami", "", laptop)) == 401);
+  CHECK(has(server.ask("GET", "/tables", "", bearer(expired_sign_in_of(server, {"web"}))), "the sign-in has expired"));
+
+  for (const char* const body : {"", "[]", R"({"user":"a"})", R"({"user":7,"seconds":1})", R"({"user":"","seconds":1})",
+                                 R"({"user":"a","seconds":0})", R"({"user":"a","seconds":-1})",
+                                 R"({"user":"a","seconds":1.5})", R"({"user":"a","seconds":18446744073709552})",
+                                 R"({"user":"a","seconds":1,"read":"t"})", R"({"user":"a","user":"b","seconds":1})"})
+    CHECK_MESSAGE(status_of(server.ask("POST", "/sign-ins", body, web)) == 400, std::string(body));
+  CHECK(has(server.ask("POST", "/sign-ins", R"({"user":"a","seconds":1})"), "`issuer`"));
 }
 
 TEST_CASE("a token sees only its tables, and a refusal names what is missing") {

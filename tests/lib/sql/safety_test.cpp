@@ -4,6 +4,7 @@
 
 #include <sqlite3.h>
 
+#include "flotilla/model/sign_ins.hpp"
 #include "lib/sql/shop.hpp"
 #include "model/remote.hpp"
 #include "state/txn/query_scope.hpp"
@@ -124,6 +125,13 @@ TEST_CASE_FIXTURE(Served, "sql: a token needs its own right, and that to read ea
                           "SELECT name FROM flotilla_tables UNION SELECT table_name FROM flotilla_columns", {})) ==
         "['secrets']");
   CHECK(shown(other.query(sql::statement, "SELECT caller(), value FROM secrets", {})) == "['other','v']");
+  const model::Issuer web{"web", model::Rights{.read = {"secrets", "flotilla:*"}, .administer = true, .sql = true}};
+  Client user = Client::open({.addresses = {db.status().listen},
+                              .timeout = model_test::remote::patience,
+                              .token = model::issue_sign_in(db, web, "7", std::chrono::hours(1)).value().token})
+                    .value();
+  CHECK(shown(user.query(sql::statement, "SELECT caller(), value FROM secrets", {})) == "['web:7','v']");
+  CHECK(is_denied(user, "SELECT * FROM [flotilla:tokens]"));
 
   const auto months = holder("ann", {.queries = {"revenue"}}).query(revenue, State::paid);
   REQUIRE_OK(months);
