@@ -55,6 +55,7 @@ nav:
       - docs/api.md
       - docs/cli.md
       - docs/http.md
+      - docs/routes.md
       - docs/values.md
       - docs/redis.md
       - docs/guarantees.md

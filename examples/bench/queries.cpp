@@ -1,6 +1,6 @@
 // Measures what queries cost, on one member. docs/performance.md has the method.
 //
-//   queries [--rounds N] [--seconds N] [--connections N] [--live N] [--directory DIR]
+//   queries [--rounds N] [--seconds N] [--connections N] [--live N] [--directory DIR] [--only routes]
 #include <array>
 #include <atomic>
 #include <chrono>
@@ -22,6 +22,7 @@
 #include <flotilla/flotilla.hpp>
 #include <flotilla/http.hpp>
 #include <flotilla/model.hpp>
+#include <flotilla/routes.hpp>
 #include <flotilla/standard.hpp>
 #include "random.hpp"
 #include "runs.hpp"
@@ -42,6 +43,7 @@ std::string key_of(std::uint64_t group) {
 
 Commands commands_with_queries() {
   Commands commands = standard_commands();
+  commands.add(model::tokens);
   commands.add(value_of, [](const ReadTxn& txn, const std::string& key) {
     const auto value = txn.table("t").get(key);
     return value ? std::optional<std::string>(*value) : std::nullopt;
@@ -60,7 +62,9 @@ struct Settings {
         seconds(flags.number("--seconds", 1)),
         connections(flags.number("--connections", 64)),
         live(flags.number("--live", 1000, 1, groups / 2)),
-        directory(flags.text("--directory", std::filesystem::temp_directory_path())) {
+        directory(flags.text("--directory", std::filesystem::temp_directory_path())),
+        only(flags.text("--only", "")) {
+    if (!only.empty() && only != "routes") throw std::runtime_error("--only takes `routes`");
     flags.expect_no_more();
   }
 
@@ -69,11 +73,14 @@ struct Settings {
   int connections;
   int live;
   std::filesystem::path directory;
+  std::string only;
 };
 
 /// Returns the requests per second.
-double rate_of_wrk(const Settings& settings, const std::string& url) {
-  const std::string command = fmt::format("wrk -t 1 -c {} -d {}s '{}'", settings.connections, settings.seconds, url);
+double rate_of_wrk(const Settings& settings, const std::string& url, const std::string& token = {}) {
+  const std::string header = token.empty() ? "" : fmt::format("-H 'Authorization: Bearer {}' ", token);
+  const std::string command =
+      fmt::format("wrk -t 1 -c {} -d {}s {}'{}'", settings.connections, settings.seconds, header, url);
   FILE* const pipe = ::popen(command.c_str(), "r");
   if (pipe == nullptr) throw std::runtime_error("cannot start wrk");
   std::string output(4096, '\0');
@@ -186,6 +193,27 @@ void compare_reads(const Settings& settings) {
   }
 }
 
+/// Both run the same query with the same named token.
+void compare_routes(const Settings& settings) {
+  const RunDirectory directory(settings.directory);
+  DB db = open_with_rows(directory);
+  web::Routes routes;
+  routes.get("/api/values/{key}", web::any_token,
+             [](web::Request& request) { return request.query(value_of(request.path("key"))); });
+  must(serve_http(db, {}, routes));
+  const std::string token = model::create_token(db, "reader", {.queries = {"value_of"}}).value();
+  fmt::print("{:<24} {:>10} {:>10} {:>7}\n", "one row with a token", "query", "route", "ratio");
+  const std::string member = "http://" + db.status().listen;
+  for (const std::string_view consistency : {"local", "linearizable"}) {
+    const std::string query =
+        fmt::format("{}/queries/value_of?args=[%22{}%22]&consistency={}", member, key_of(1), consistency);
+    const std::string route = fmt::format("{}/api/values/{}?consistency={}", member, key_of(1), consistency);
+    compare(
+        settings, consistency, [&] { return rate_of_wrk(settings, query, token); },
+        [&] { return rate_of_wrk(settings, route, token); });
+  }
+}
+
 /// This member has no HTTP server, because that would keep the feed busy also without live queries.
 void compare_commands(const Settings& settings) {
   const RunDirectory directory(settings.directory);
@@ -200,6 +228,9 @@ void compare_commands(const Settings& settings) {
 
 void run_benchmark(const Settings& settings) {
   fmt::print("Medians of {} rounds, per second. The target of each ratio is 0.90.\n\n", settings.rounds);
+  compare_routes(settings);
+  if (!settings.only.empty()) return;
+  fmt::print("\n");
   compare_reads(settings);
   compare_commands(settings);
 }

@@ -1,5 +1,5 @@
 http_sources = files('server.cpp')
-foreach folder : ['request', 'exchange', 'openapi', 'tables', 'calls', 'cluster', 'page', 'socket']
+foreach folder : ['request', 'exchange', 'openapi', 'tables', 'calls', 'cluster', 'page', 'socket', 'application']
   subdir(folder)
 endforeach
 http_lib = static_library('http', http_sources, http_api, http_page, override_options: small_units[http_sources.length()],

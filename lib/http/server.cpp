@@ -9,6 +9,7 @@
 #include "common/access.hpp"
 #include "flotilla/cause.hpp"
 #include "flotilla/http.hpp"
+#include "http/application/visit.hpp"
 #include "http/exchange/exchange.hpp"
 #include "http/exchange/sign_in.hpp"
 #include "http/page/page.hpp"
@@ -29,6 +30,7 @@ constexpr std::chrono::seconds linger_max{5};    ///< for the rest of a request 
 struct Server {
   const HttpOptions options;
   const std::vector<model::Function> queries;
+  const std::unique_ptr<const Application> application;  ///< nullptr without routes
   const Listings listings{options.listings_max};
   Page page = {};
 };
@@ -36,6 +38,7 @@ struct Server {
 struct Connection {
   DB& db;
   const HttpOptions& options;
+  const Application* application;
   AsioStream& client;
   Watchdog watchdog{client};
   detail::HeldMemory body{client.stream()};
@@ -43,7 +46,7 @@ struct Connection {
   SignIn sign_in = {};
   bool is_head = false;  ///< of the request that arrives, even if it cannot be parsed
   bool speaks_http = false;
-  bool stranger = !options.token.empty() || !is_this_machine(client.stream().remote());
+  bool stranger = application != nullptr || !options.token.empty() || !is_this_machine(client.stream().remote());
 };
 
 /// A request, and what its header has decided.
@@ -54,6 +57,7 @@ struct Arrival {
   Routing routing;
   Admission::As admitted_as = Admission::As::stranger;
   model::Caller caller;
+  std::optional<Visit> visit;  ///< if the path belongs to the application
 };
 
 Reply refusal(beast::status status, std::string_view why) {
@@ -61,15 +65,19 @@ Reply refusal(beast::status status, std::string_view why) {
 }
 
 /// The answer to a request that could not be read.
-Reply refusal_of(const boost::system::error_code& error) {
+Reply refusal_of(const Arrival& arrival, const boost::system::error_code& error) {
+  const auto refused = [&arrival](beast::status status, const std::string& why) {
+    return arrival.visit ? refusal_of_visit(*arrival.visit, {static_cast<unsigned>(status), why})
+                         : refusal(status, why);
+  };
   if (error == beast::error::bad_alloc) {
-    return refusal(beast::status::service_unavailable,
+    return refused(beast::status::service_unavailable,
                    "this member has too little memory for the body. Nothing was changed. Use another member");
   }
   const beast::status status = error == beast::error::body_limit     ? beast::status::payload_too_large
                                : error == beast::error::header_limit ? beast::status::request_header_fields_too_large
                                                                      : beast::status::bad_request;
-  return refusal(status, error.message());
+  return refused(status, error.message());
 }
 
 asio::awaitable<void> answer_preflight(Exchange& exchange) {
@@ -79,8 +87,9 @@ asio::awaitable<void> answer_preflight(Exchange& exchange) {
 }
 
 /// A request for which there is too little memory ends its connection, and nothing else.
-asio::awaitable<void> try_to_answer(Exchange& exchange) {
+asio::awaitable<void> try_to_answer(Exchange& exchange, Arrival& arrival) {
   try {
+    if (arrival.visit) co_return co_await answer_visit(exchange, *arrival.visit);
     co_return co_await answer(exchange);
   } catch (const std::bad_alloc&) {
     exchange.keep_alive = false;
@@ -160,6 +169,10 @@ asio::awaitable<boost::system::error_code> read_body(AsioStream& client, boost::
   co_return error;
 }
 
+void mark_as_known(Connection& connection) {
+  if (std::exchange(connection.stranger, false)) detail::set_stranger(connection.client.stream(), false);
+}
+
 /// Finds the route and the caller from the header. Returns the refusal, if there is one.
 asio::awaitable<std::optional<Reply>> identify(Connection& connection, Arrival& arrival) {
   Request& request = arrival.parser.get();
@@ -167,13 +180,19 @@ asio::awaitable<std::optional<Reply>> identify(Connection& connection, Arrival& 
   if (authority && request.count(beast::field::host) == 1) request.set(beast::field::host, *authority);
   auto target = parse_target(path);
   arrival.is_malformed = !target;
-  if (target) {
-    arrival.target = std::move(*target);
+  if (target) arrival.target = std::move(*target);
+  if (connection.application != nullptr && connection.application->owns(path)) {
+    arrival.visit.emplace(Visit{connection.db, *connection.application, connection.options, request});
+    std::optional<Reply> refused = co_await admit_visit(*arrival.visit, path, connection.sign_in);
+    if (!refused && !arrival.visit->is_visitor()) mark_as_known(connection);
+    co_return refused;
+  }
+  if (!arrival.is_malformed) {
     const std::string_view method(request.method_string().data(), request.method_string().size());
     arrival.routing = find_route(method, arrival.target);
   }
-  const Admission admission =
-      admit(request, arrival.routing.is_open, connection.client.stream().remote(), connection.options);
+  const Admission admission = admit(request, arrival.routing.is_open, connection.client.stream().remote(),
+                                    connection.options, connection.application != nullptr);
   if (admission.objection) co_return refusal(admission.objection->status, admission.objection->why);
   arrival.admitted_as = admission.as;
   if (admission.as == Admission::As::holder) {
@@ -183,8 +202,19 @@ asio::awaitable<std::optional<Reply>> identify(Connection& connection, Arrival& 
     arrival.caller = std::move(*holder);
   }
   const bool is_known = admission.as == Admission::As::holder || admission.as == Admission::As::application;
-  if (is_known && std::exchange(connection.stranger, false)) detail::set_stranger(connection.client.stream(), false);
+  if (is_known) mark_as_known(connection);
   co_return std::nullopt;
+}
+
+/// Returns false if the header announces a larger body than this request may have.
+bool limit_body(const Connection& connection, Arrival& arrival) {
+  if (arrival.parser.is_done()) return true;
+  // Strangers cannot make this member keep their bodies, except for a route of the application that admits them.
+  if (arrival.visit ? arrival.visit->endpoint == nullptr : connection.stranger) return false;
+  std::size_t bytes_max = connection.options.body_bytes_max;
+  if (arrival.visit) bytes_max = std::min(bytes_max, arrival.visit->application.settings().body_bytes_max);
+  arrival.parser.body_limit(bytes_max);
+  return arrival.parser.content_length().value_or(0) <= bytes_max;
 }
 
 /// Waits for the first line of a request, or for more than a header may have. Returns false if the connection has ended, or has gone
@@ -223,13 +253,12 @@ asio::awaitable<bool> read_request(Connection& connection, Arrival& arrival) {
   if (!has_begun) co_return false;
   error = co_await read_header(client, buffer, parser);
   if (!error) {
-    // Strangers cannot make this member keep their bodies.
     std::optional<Reply> refused = co_await identify(connection, arrival);
     if (refused) {
       co_await send_last(connection, parser.get(), std::move(*refused));
       co_return false;
     }
-    if (connection.stranger && !parser.is_done()) error = beast::error::body_limit;
+    if (!limit_body(connection, arrival)) error = beast::error::body_limit;
     watchdog.expect(request_max);
     if (!error && parser.get().version() >= 11 &&
         beast::token_list(parser.get()[beast::field::expect]).exists("100-continue")) {
@@ -248,21 +277,21 @@ asio::awaitable<bool> read_request(Connection& connection, Arrival& arrival) {
       error == beast::error::end_of_stream || error == beast::error::partial_message) {
     co_return false;
   }
-  Reply reply = refusal_of(error);
+  Reply reply = refusal_of(arrival, error);
   co_await send_last(connection, parser.get(), std::move(reply));
   co_return false;
 }
 
 asio::awaitable<void> serve(DB& db, std::shared_ptr<Server> server, AsioStream client) {
   const HttpOptions& options = server->options;
-  Connection connection{db, options, client};
+  Connection connection{db, options, server->application.get(), client};
   detail::HeldMemory unsent(client.stream());
   if (connection.stranger) detail::set_stranger(client.stream(), true);
   for (bool more = true; more;) {
     connection.body.set(0);
     Arrival arrival;
     arrival.parser.header_limit(header_bytes_max);
-    arrival.parser.body_limit(options.body_bytes_max);
+    arrival.parser.body_limit(UINT64_MAX);  // until limit_body()
     if (!co_await read_request(connection, arrival)) break;
     const Request& request = arrival.parser.get();
     Exchange exchange{.db = db,
@@ -280,20 +309,17 @@ asio::awaitable<void> serve(DB& db, std::shared_ptr<Server> server, AsioStream c
                       .keep_alive = request.keep_alive()};
     if (arrival.admitted_as == Admission::As::preflight) {
       co_await answer_preflight(exchange);
-    } else if (arrival.is_malformed) {
+    } else if (arrival.is_malformed && !arrival.visit) {
       co_await exchange.send(Error(Errc::invalid_argument, "the path is malformed"));
     } else {
-      co_await try_to_answer(exchange);
+      co_await try_to_answer(exchange, arrival);
     }
     more = exchange.keep_alive;
   }
   if (client.stream().connected()) client.stream().finish_writing();
 }
 
-}  // namespace
-}  // namespace http
-
-Result<void> serve_http(DB& db, HttpOptions options) {
+Result<void> start_server(DB& db, HttpOptions options, std::unique_ptr<const Application> application) {
   if (db.status().listen.empty()) {
     return tl::unexpected(Error(Errc::invalid_argument, "the database has no port: set Options::listen"));
   }
@@ -311,7 +337,8 @@ Result<void> serve_http(DB& db, HttpOptions options) {
   }
   auto functions = model::functions_of(db);
   if (!functions) return fail(functions.error());
-  const std::shared_ptr<http::Server> server(new http::Server{std::move(options), std::move(functions->queries)});
+  const std::shared_ptr<http::Server> server(
+      new http::Server{std::move(options), std::move(functions->queries), std::move(application)});
   // As long as somebody listens, this member keeps the newest changes. Without them, a watcher that comes from another
   // member would have to begin again.
   Subscribe nothing;
@@ -325,6 +352,19 @@ Result<void> serve_http(DB& db, HttpOptions options) {
     const auto thread = client.get_executor();
     boost::asio::co_spawn(thread, http::serve(db, server, std::move(client)), boost::asio::detached);
   });
+}
+
+}  // namespace
+}  // namespace http
+
+Result<void> serve_http(DB& db, HttpOptions options) {
+  return http::start_server(db, std::move(options), nullptr);
+}
+
+Result<void> serve_http(DB& db, HttpOptions options, const web::Routes& routes) {
+  auto application = http::Application::of(routes);
+  if (!application) return fail(application.error());
+  return http::start_server(db, std::move(options), std::move(*application));
 }
 
 }  // namespace flotilla

@@ -18,6 +18,7 @@
 #include "flotilla/model/consumers.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "flotilla/replay.hpp"
+#include "flotilla/routes.hpp"
 #include "flotilla/sql.hpp"
 #include "flotilla/version.h"
 
@@ -94,7 +95,8 @@ std::optional<std::string> find_option_without_value(const CLI::App& app, const 
   return std::nullopt;
 }
 
-int run(int count, char** words, const Commands& commands) {
+int run(int count, char** words, Commands commands, const web::Routes* routes) {
+  commands.add(model::tokens).add(model::consumers).add(model::sql);
   CLI::App app("Runs, watches and repairs members of a Flotilla cluster.", "flotilla");
   app.formatter(std::make_shared<HelpFormatter>());
   app.set_help_flag("-h,--help", "print this help");
@@ -104,7 +106,7 @@ int run(int count, char** words, const Commands& commands) {
       "`flotilla SUBCOMMAND --help` explains a subcommand.\n\n"
       "Exit status: 0 done; 1 refused or damaged, the output says why; 64 wrong usage.\n"
       "Any subcommand but serve exits with 74 if it cannot write its output.");
-  Program program{app, commands};
+  Program program{app, commands, routes};
   program.group = "A cluster";
   for (const auto add : {add_serve, add_status, add_top, add_members, add_compare, add_bench}) add(program);
   program.group = "Data";
@@ -224,7 +226,9 @@ datadir::Surroundings surroundings() {
 }  // namespace flotilla::cli
 
 int flotilla::run_command_line(int count, char** words, const Commands& commands) {
-  Commands all = commands;
-  all.add(model::tokens).add(model::consumers).add(model::sql);
-  return cli::run(count, words, all);
+  return cli::run(count, words, commands, nullptr);
+}
+
+int flotilla::run_command_line(int count, char** words, const Commands& commands, const web::Routes& routes) {
+  return cli::run(count, words, commands, &routes);
 }

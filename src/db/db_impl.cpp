@@ -184,6 +184,8 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
   Executor& history = for_archive(threads_->history);
   jobs_ = std::make_unique<db::JobQueue>(db::JobQueue::Settings{.reads_max = std::max(options.service_threads, 2U)});
   journal_jobs_ = std::make_unique<db::JobQueue>(db::JobQueue::Settings{.reads_max = 4});
+  handler_jobs_ = std::make_unique<db::JobQueue>(db::JobQueue::Settings{
+      .thread_name = "flotilla-route", .niceness = db::application_niceness, .jobs = "requests"});
   event_reads_ = std::make_shared<db::EventReads>(*this);
   queries_ = std::make_unique<db::Queries>(*this);
   live_queries_ = std::make_shared<db::LiveQueries>(*this);
@@ -419,6 +421,7 @@ Result<void> DbImpl::close() {
   }
   auto closed = member_->close();  // without the lock, because the application's functions may ask for the status
   // Last, because handlers may still have waited for the database, or for its changes.
+  if (handler_jobs_) handler_jobs_->stop();
   if (port_) port_->services().stop();
   return closed;
 }
@@ -463,6 +466,7 @@ void DbImpl::release_forked() {
   static_cast<void>(threads_.release());
   static_cast<void>(jobs_.release());
   static_cast<void>(journal_jobs_.release());
+  static_cast<void>(handler_jobs_.release());
   abandon(std::move(event_reads_));
   static_cast<void>(queries_.release());
   abandon(std::move(live_queries_));

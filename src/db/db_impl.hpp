@@ -60,7 +60,8 @@ class DbImpl {
   /// Whether the calling thread belongs to the database, so that it must not close it.
   bool is_own_thread() const {
     return would_block_itself() || (port_ && port_->threads().is_current()) ||
-           (threads_ && threads_->feed.is_current()) || (queries_ && queries_->pool().is_current());
+           (threads_ && threads_->feed.is_current()) || (queries_ && queries_->pool().is_current()) ||
+           (handler_jobs_ && handler_jobs_->is_current());
   }
   /// Returns why the calling thread may not use the database at all.
   std::optional<Error> refuse() const;
@@ -83,6 +84,8 @@ class DbImpl {
   db::JobQueue& jobs() { return *jobs_; }
   /// For work that reads the archive, which may hang.
   db::JobQueue& journal_jobs() { return *journal_jobs_; }
+  /// For the routes of the application, which may block.
+  db::JobQueue& handler_jobs() { return *handler_jobs_; }
   db::EventReads& event_reads() { return *event_reads_; }
   /// nullptr without an archive.
   journal::Journal* journal() const { return options().journal_dir.empty() ? nullptr : member_->storage().journal(); }
@@ -133,7 +136,7 @@ class DbImpl {
   std::shared_ptr<net::Port> port_;
   std::weak_ptr<net::SecretFile> secrets_;
   std::unique_ptr<Threads> threads_;
-  std::unique_ptr<db::JobQueue> jobs_, journal_jobs_;
+  std::unique_ptr<db::JobQueue> jobs_, journal_jobs_, handler_jobs_;
   std::shared_ptr<db::EventReads> event_reads_;
   std::unique_ptr<db::Queries> queries_;
   std::shared_ptr<db::LiveQueries> live_queries_;

@@ -10,6 +10,7 @@
 
 #include <fmt/format.h>
 
+#include "encoding/known_fields.hpp"
 #include "encoding/text.hpp"
 #include "encoding/value.hpp"
 
@@ -35,8 +36,8 @@ std::string field_names(const TypeTree& type) {
 /// Each function writes one value. If that is not of the type, it notes why, and returns false.
 class JsonEncoder {
  public:
-  JsonEncoder(const ValueSource& source, unsigned depth, ValueWriter& out)
-      : source_(source), depth_(depth), out_(&out) {}
+  JsonEncoder(const ValueSource& source, unsigned depth, ValueWriter& out, bool skips_unknown = false)
+      : source_(source), skips_unknown_(skips_unknown), depth_(depth), out_(&out) {}
 
   Result<void> encode(const TypePlace& place, JsonView value) {
     if (add(place.type, place.around, value)) return {};
@@ -78,7 +79,11 @@ class JsonEncoder {
       return target != nullptr ? add(target->type, target->next, value) : misfit("has a malformed type");
     }
     if (depth_ >= ValueReader::depth_max) return misfit(fmt::format("is nested more than {} levels deep", depth_));
-    const JsonView::Fields fields = value.is_object() ? value.fields() : JsonView::Fields();
+    JsonView::Fields fields = value.is_object() ? value.fields() : JsonView::Fields();
+    if (skips_unknown_ && type.has_fields())
+      std::erase_if(fields, [&](const auto& field) {
+        return std::ranges::count(type.parts, field.first, &TypeTree::field) == 0;
+      });
     if (const auto twice = std::ranges::adjacent_find(fields, {}, &JsonView::Fields::value_type::first);
         twice != fields.end())
       return misfit(fmt::format("has the field {} twice", shown_name(twice->first)));
@@ -261,6 +266,7 @@ class JsonEncoder {
   }
 
   const ValueSource& source_;
+  const bool skips_unknown_;
   unsigned depth_;
   ValueWriter* out_;
   std::string problem_;  ///< continues a sentence about the value, such as "must be text"
@@ -276,6 +282,11 @@ Result<void> encode_json(const TypePlace& place, JsonView value, const ValueSour
 Result<Bytes> encode_json(const detail::TypeTree& type, JsonView value, const ValueSource& source) {
   ValueWriter out;
   return encode_json({type}, value, source, out).map([&] { return out.take(); });
+}
+
+Result<Bytes> encode_known_fields(const detail::TypeTree& type, JsonView value, const ValueSource& source) {
+  ValueWriter out;
+  return JsonEncoder(source, 0, out, true).encode({type}, value).map([&] { return out.take(); });
 }
 
 Result<Bytes> encode_word(const detail::TypeTree& type, std::string_view word, const ValueSource& source) {

@@ -13,6 +13,8 @@ test('docs_sessions', find_program('sessions.py'), depends: ladder_programs, sui
          files('../../README.md', '../../docs/http.md', '../../docs/redis.md', '../../docs/undo.md',
                '../../docs/sql.md',
                '../../docs/import.md', '../../docs/migrating.md', '../../examples/README.md', '../../examples/auction/README.md')])
+test('docs_routes', find_program('sessions.py'), depends: ladder_programs, suite: 'release', timeout: 200,
+  args: [meson.project_build_root(), files('../../docs/routes.md')])
 # The tutorial, whose files are saved and compiled as a reader would.
 test('docs_tutorial', find_program('sessions.py'), depends: ladder_programs, suite: 'release', timeout: 200,
   args: [meson.project_build_root(), files('../../docs/tutorial.md')])

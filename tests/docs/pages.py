@@ -3,7 +3,7 @@
 
 - Every relative link leads to a file, and every anchor to a heading.
 - Every C++ block is an excerpt of an example or a test, apart from its indentation. A line "// ..." skips code.
-  The files of the tutorial are exempt, because sessions.py compiles them.
+  The files of the tutorial and of routes.md are exempt, because sessions.py compiles them.
 - A link into tests/ whose text is in quotation marks names a test case of that file.
 - Every `./dev test NAME` names a test, and every `Options::name` and `Errc::name` is in the headers.
 
@@ -65,7 +65,7 @@ def link_problems(page):
 
 def excerpt_problems(page, sources):
     for language, code in FENCE.findall(read(page)):
-        if page.name == "tutorial.md" and re.match(r"// \w+\.[ch]pp\n", code):
+        if page.name in ("tutorial.md", "routes.md") and re.match(r"// \w+\.[ch]pp\n", code):
             continue
         parts = [without_indentation(part) for part in code.split("// ...\n")]
         if language == "cpp" and not any(all(part in source for part in parts) for source in sources):

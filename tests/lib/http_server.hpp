@@ -38,12 +38,19 @@ inline constexpr Command<std::tuple<Order, std::map<std::string, bool>>(Order, s
     "order"};
 inline constexpr Command<void()> nothing{"nothing"};
 
+struct HttpSetup {
+  std::function<void(Options&)> change = [](Options&) {};
+  std::function<Result<void>(DB&, HttpOptions)> serve = [](DB& db, HttpOptions http) {
+    return serve_http(db, std::move(http));
+  };
+};
+
 class HttpServer {
  public:
   explicit HttpServer(HttpOptions http = HttpOptions(), std::size_t feed_bytes_max = 64u << 20,
-                      Commands commands = standard_commands(), const Address& join = {})
-      : db_(open(feed_bytes_max, std::move(commands), join)), address_(db_.status().listen) {
-    REQUIRE(serve_http(db_, std::move(http)).has_value());
+                      Commands commands = standard_commands(), const Address& join = {}, const HttpSetup& setup = {})
+      : db_(open(feed_bytes_max, std::move(commands), join, setup)), address_(db_.status().listen) {
+    REQUIRE(setup.serve(db_, std::move(http)).has_value());
     // The leader records its address with a log entry. That entry must not come between those of a test.
     const auto is_this = [&](const MemberInfo& member) { return member.voter && member.address == address_; };
     REQUIRE(eventually([&] { return std::ranges::any_of(db_.status().members, is_this); }));
@@ -101,7 +108,7 @@ class HttpServer {
   }
 
  private:
-  DB open(std::size_t feed_bytes_max, Commands commands, const Address& join) {
+  DB open(std::size_t feed_bytes_max, Commands commands, const Address& join, const HttpSetup& setup) {
     Options options;
     options.feed_bytes_max = feed_bytes_max;
     options.data_dir = directory_ / "data";
@@ -110,6 +117,7 @@ class HttpServer {
     options.bootstrap = join.empty();
     if (!join.empty()) options.join = {join};
     options.log_sink = [](LogLevel, std::string_view) {};
+    setup.change(options);
     commands.add(add, [](WriteTxn&, std::int64_t left, std::int64_t right) { return left + right; });
     commands.add(order, [](WriteTxn&, const Order& what, const std::vector<std::string>& notes) {
       std::map<std::string, bool> known;

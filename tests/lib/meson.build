@@ -3,7 +3,8 @@ test('lib', executable('test_lib', 'health/health_test.cpp', 'health/health_disk
   dependencies: [flotilla_dep, state_dep, flotilla_testing_dep, test_dep]), suite: 'unit')
 # Not in the suite `threads`: the thread sanitizer does not follow the fences with which Asio passes a coroutine on.
 test('http', executable('test_http', 'http/http_test.cpp', 'http/http_api_test.cpp', 'http/http_queries_test.cpp',
-  'http/http_rights_test.cpp', 'http/live_socket_test.cpp', dependencies: [flotilla_dep, boost_dep, json_dep, test_dep]),
+  'http/http_rights_test.cpp', 'http/live_socket_test.cpp',
+  'http/http_routes_test.cpp', dependencies: [flotilla_dep, boost_dep, json_dep, test_dep]),
   env: {'FLOTILLA_PROGRAM': flotilla_program.full_path()}, depends: flotilla_program, suite: 'unit', timeout: 120)
 test('long_reads', executable('test_long_reads', 'http/long_reads_test.cpp', dependencies: [flotilla_dep, db_dep, test_dep]),
   suite: 'unit', timeout: 120)

@@ -11,6 +11,7 @@
 #include "flotilla/long_jobs.hpp"
 #include "flotilla/model/errors.hpp"
 #include "http/request/admission.hpp"
+#include "http/request/input.hpp"
 
 namespace flotilla::http {
 
@@ -295,19 +296,8 @@ asio::awaitable<void> Exchange::end_stream() {
 
 Result<model::QueryOptions> read_options(const Exchange& exchange, std::string_view parameters) {
   if (const auto wrong = exchange.check_parameters(parameters)) return fail(*wrong);
-  const std::string wanted = exchange.target.value("consistency").value_or("linearizable");
-  constexpr std::string_view at_least = "at_least:";
-  model::QueryOptions options{.consistency = Consistency::local, .caller = exchange.caller};
-  if (wanted == "linearizable") {
-    options.consistency = Consistency::linearizable;
-  } else if (wanted.starts_with(at_least)) {
-    const auto index = parse_number(std::string_view(wanted).substr(at_least.size()));
-    if (!index)
-      return fail(Errc::invalid_argument, "consistency=at_least: needs the index of a log entry, such as at_least:42");
-    options.at_least = Index{*index};
-  } else if (wanted != "local") {
-    return fail(Errc::invalid_argument, "consistency is local, linearizable or at_least:INDEX");
-  }
+  Result<model::QueryOptions> options = consistency_of(exchange.target);
+  if (options) options->caller = exchange.caller;
   return options;
 }
 

@@ -30,6 +30,13 @@ bool is_ipv6(std::string_view text) {
   return ::inet_pton(AF_INET6, std::string(text.substr(0, text.find('%'))).c_str(), &address) == 1;
 }
 
+/// Returns the name in "NAME:PORT" or in a URL. A proxy may change the port, and the port says nothing about who owns the name.
+std::string_view name_in(std::string_view listed) {
+  if (const std::size_t scheme = listed.find("://"); scheme != std::string_view::npos) listed.remove_prefix(scheme + 3);
+  listed.remove_prefix(std::min(listed.find_first_not_of(' '), listed.size()));
+  return listed.substr(0, listed.find_first_of(":/ "));
+}
+
 /// An IP address cannot be given another meaning by a name server, but a name can.
 bool is_known(std::string_view host, const std::vector<std::string>& hosts) {
   if (host.empty()) return true;  // HTTP/1.0; browsers always send it
@@ -40,7 +47,8 @@ bool is_known(std::string_view host, const std::vector<std::string>& hosts) {
   if (host.starts_with('[') && host.ends_with(']')) return is_ipv6(host.substr(1, host.size() - 2));
   const bool is_number = host.find_first_not_of("0123456789.") == std::string_view::npos;
   return is_number || is_same_word(host, "localhost") ||
-         std::any_of(hosts.begin(), hosts.end(), [&](const std::string& known) { return is_same_word(known, host); });
+         std::any_of(hosts.begin(), hosts.end(),
+                     [&](const std::string& known) { return is_same_word(name_in(known), host); });
 }
 
 bool is_from_other_site(const beast::request_header<>& request, std::string_view host) {
@@ -101,8 +109,8 @@ std::optional<Objection> host_objection(const beast::request_header<>& request, 
                    "HttpOptions::hosts or --http-hosts"};
 }
 
-Admission admit(const beast::request_header<>& request, bool is_open, const Address& remote,
-                const HttpOptions& options) {
+Admission admit(const beast::request_header<>& request, bool is_open, const Address& remote, const HttpOptions& options,
+                bool has_routes) {
   using As = Admission::As;
   const bool is_listed = listed_origin(request, options) != nullptr;
   if (const auto objection = objection_to(request, is_open, is_listed, options)) return {.objection = objection};
@@ -119,6 +127,11 @@ Admission admit(const beast::request_header<>& request, bool is_open, const Addr
   const Objection wrong_token{beast::status::unauthorized,
                               "this member does not know the token. Check that it was copied completely"};
   if (!options.token.empty() || is_listed) return {.objection = token.empty() ? lacks_token : wrong_token};
+  if (has_routes) {
+    return {.objection = Objection{beast::status::unauthorized,
+                                   "this is no route of the application, so it needs a token even on loopback: send a "
+                                   "named token, or set --http-token or HttpOptions::token and send that"}};
+  }
   if (is_this_machine(remote)) return {As::application};
   // A browser asks for a password only after a 401.
   const bool can_ask = field_of(request, beast::field::accept).starts_with("text/html");
@@ -127,11 +140,24 @@ Admission admit(const beast::request_header<>& request, bool is_open, const Addr
                                  "one, or set --http-token or HttpOptions::token"}};
 }
 
+std::optional<Objection> objection_to_open(const beast::request_header<>& request, bool is_listed,
+                                           const HttpOptions& options) {
+  return objection_to(request, true, is_listed, options);
+}
+
+std::string_view explicit_token(const beast::request_header<>& request) {
+  const std::string_view authorization = field_of(request, beast::field::authorization);
+  for (const std::string_view scheme : {bearer, std::string_view("Token ")}) {
+    if (is_same_word(authorization.substr(0, scheme.size()), scheme)) return authorization.substr(scheme.size());
+  }
+  return {};
+}
+
 void address_reply(const beast::request_header<>& request, const HttpOptions& options,
                    beast::response_header<>& reply) {
   const std::string* const origin = listed_origin(request, options);
-  if (origin != nullptr) share_with(*origin, reply);
-  if (reply.result() != beast::status::unauthorized) return;
+  if (origin != nullptr && reply.count(beast::field::access_control_allow_origin) == 0) share_with(*origin, reply);
+  if (reply.result() != beast::status::unauthorized || reply.count(beast::field::www_authenticate) > 0) return;
   // After `Basic`, a browser would ask its user for a password although a script has sent the request.
   const bool is_script = origin != nullptr || is_bearer(field_of(request, beast::field::authorization));
   reply.set(beast::field::www_authenticate, is_script ? R"(Bearer realm="flotilla")" : R"(Basic realm="flotilla")");

@@ -31,14 +31,21 @@ struct Admission {
   std::string named_token = {};
 };
 
-/// `is_open`: the path needs no token.
-Admission admit(const beast::request_header<>& request, bool is_open, const Address& remote,
-                const HttpOptions& options);
+/// `is_open`: the path needs no token. `has_routes`: of the application, whose proxy makes all clients seem to be on this machine.
+Admission admit(const beast::request_header<>& request, bool is_open, const Address& remote, const HttpOptions& options,
+                bool has_routes = false);
 
 /// Refuses a name in `Host` that the options do not list. admit() leaves this check to the handler of an open path.
 std::optional<Objection> host_objection(const beast::request_header<>& request, const HttpOptions& options);
 
-/// Adds the headers that depend on who has asked: those for a page of another origin, and the challenge of a 401.
+/// Returns why even a path without a token would refuse the request. `is_listed`: its origin is allowed.
+std::optional<Objection> objection_to_open(const beast::request_header<>& request, bool is_listed,
+                                           const HttpOptions& options);
+/// Returns what follows `Authorization: Bearer` or `Authorization: Token`, which no browser sends by itself, or an empty text.
+std::string_view explicit_token(const beast::request_header<>& request);
+
+/// Adds the headers that depend on who has asked, unless the reply has them: those for a page of another origin, and the challenge
+/// of a 401.
 void address_reply(const beast::request_header<>& request, const HttpOptions& options, beast::response_header<>& reply);
 
 }  // namespace flotilla::http

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "encoding/value.hpp"
+#include "flotilla/db.hpp"
 #include "http/request/text.hpp"
 #include "standard/etag.hpp"
 
@@ -79,6 +80,23 @@ Result<Steps> parse_batch(std::string_view body) {
     if (call.args[begin] == "put") call.command = "batch";
   }
   return call;
+}
+
+Result<detail::QueryOptions> consistency_of(const Target& target) {
+  const std::string wanted = target.value("consistency").value_or("linearizable");
+  constexpr std::string_view at_least = "at_least:";
+  detail::QueryOptions options{.consistency = Consistency::local};
+  if (wanted == "linearizable") {
+    options.consistency = Consistency::linearizable;
+  } else if (wanted.starts_with(at_least)) {
+    const auto index = parse_number(std::string_view(wanted).substr(at_least.size()));
+    if (!index)
+      return fail(Errc::invalid_argument, "consistency=at_least: needs the index of a log entry, such as at_least:42");
+    options.at_least = Index{*index};
+  } else if (wanted != "local") {
+    return fail(Errc::invalid_argument, "consistency is local, linearizable or at_least:INDEX");
+  }
+  return options;
 }
 
 std::optional<NodeId> parse_node_id(std::string_view text) {

@@ -7,9 +7,11 @@
 #include <string_view>
 #include <vector>
 
+#include "flotilla/answer.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/feed.hpp"
 #include "flotilla/status.hpp"
+#include "http/request/text.hpp"
 
 namespace flotilla::http {
 
@@ -20,6 +22,9 @@ struct Steps {
   std::map<std::string, bool> tables;  ///< those that the steps name, and whether one of them changes it
 };
 Result<Steps> parse_batch(std::string_view body);
+
+/// Reads ?consistency=local, linearizable or at_least:INDEX.
+Result<detail::QueryOptions> consistency_of(const Target& target);
 
 std::optional<NodeId> parse_node_id(std::string_view text);
 /// Reads a member as GET /members writes it. The field `joining` has no effect, because the leader decides it.

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -29,6 +30,7 @@ struct Target {
   std::string rest;    ///< "a key"; all that follows the third slash
   bool has_rest = false;
   std::map<std::string, std::string, std::less<>> query;
+  std::set<std::string, std::less<>> repeated;  ///< the names of which `query` has only the last value
 
   bool has(std::string_view name) const { return query.find(name) != query.end(); }
   /// For parameters without a value, such as ?watch. Generated clients write ?watch=true or ?watch=false.

@@ -17,6 +17,10 @@
 #include "flotilla/command.hpp"
 #include "flotilla/error.hpp"
 
+namespace flotilla::web {
+class Routes;
+}
+
 namespace flotilla::cli {
 
 enum Exit : int { done = 0, refused = 1, wrong_usage = 64, output_failed = 74 };
@@ -27,9 +31,10 @@ struct Surveying {};
 /// All verbs, and the one that the command line has chosen.
 struct Program {
   CLI::App& app;
-  const Commands& commands;       ///< those of the application
-  std::string group = {};         ///< of the verbs that are added next, for the help
-  std::function<int()> run = {};  ///< the chosen verb; returns the exit status
+  const Commands& commands;             ///< those of the application
+  const web::Routes* routes = nullptr;  ///< nullptr if it has none
+  std::string group = {};               ///< of the verbs that are added next, for the help
+  std::function<int()> run = {};        ///< the chosen verb; returns the exit status
 
   /// Adds a verb. `act` runs after its words were read. `details` are the end of its help.
   template <class Words, class Act>

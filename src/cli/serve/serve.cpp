@@ -25,6 +25,7 @@
 #include "flotilla/db.hpp"
 #include "flotilla/http.hpp"
 #include "flotilla/redis.hpp"
+#include "flotilla/routes.hpp"
 #include "net/wire/address.hpp"
 
 namespace flotilla::cli {
@@ -81,6 +82,10 @@ struct ServeWords {
   Settings settings;
   std::string config;
   std::vector<std::string> overridden;  ///< what the file sets in vain
+  const web::Routes* routes = nullptr;
+
+  bool serves_http() const { return http || !http_token.empty() || routes != nullptr; }
+  bool trusts_local_http() const { return http && http_token.empty() && routes == nullptr; }
 };
 
 /// Many systems let a process open 1,024 files, and more if it asks.
@@ -162,8 +167,10 @@ std::string greeting(const ServeWords& words, const Status& status, const Comman
   // Without a token or a password, these servers accept only clients on a loopback address.
   const bool is_local =
       address.starts_with("127.") || address.starts_with("[::1]") || address.starts_with("localhost:");
-  const bool http = (words.http && is_local) || !words.http_token.empty();
-  const std::string page = http ? fmt::format("  look at it:         http://{}/\n", address) : std::string();
+  const bool http = (words.trusts_local_http() && is_local) || !words.http_token.empty();
+  std::string page = http ? fmt::format("  look at it:         http://{}/\n", address) : std::string();
+  if (!http && words.routes != nullptr)
+    page = fmt::format("  call its routes:    http://{} (the built-in ones need a token; see --http-token)\n", address);
   const auto parts = net::parse_address(address);
   const std::string redis = parts && ((words.redis && is_local) || !words.redis_password.empty())
                                 ? fmt::format("  use it as Redis:    redis-cli -h {} -p {}{}\n", parts->host,
@@ -192,7 +199,7 @@ void warn_of_open_protocols(const ServeWords& words) {
                   fmt::format("without {}, every user of this machine can read and change the data {}", option, way));
   };
   if (!has_secret) warn("--secret", "with the program flotilla");
-  if (words.http && words.http_token.empty()) warn("--http-token", "over HTTP");
+  if (words.trusts_local_http()) warn("--http-token", "over HTTP");
   if (words.redis && words.redis_password.empty()) warn("--redis-password", "as a Redis client");
 }
 
@@ -275,6 +282,8 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   if (words.learner && words.join.empty()) {
     return refuse(Error(Errc::invalid_argument, "--learner needs --join with the addresses of the cluster"));
   }
+  if (const auto valid = words.routes != nullptr ? words.routes->check() : Result<void>(); !valid)
+    return refuse(valid.error());
   if (const auto apart = check_no_lmdb(words.directory); !apart) return refuse(apart.error());
   const auto token = read_client_secret(words, words.http_token, "token for HTTP");
   if (!token) return refuse(token.error());
@@ -284,8 +293,13 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   Options options = options_of(words);
   for (const std::string& warning : words.settings.apply(options)) log_to_stderr(LogLevel::warning, warning);
   for (const std::string& warning : words.overridden) log_to_stderr(LogLevel::warning, warning);
-  if (!words.http_hosts.empty() && !words.http && token->empty())
+  if (!words.http_hosts.empty() && !words.serves_http())
     log_to_stderr(LogLevel::warning, "--http-hosts has no effect without --http or --http-token");
+  for (const std::string& host : words.http_hosts) {
+    if (host.find('*') != std::string::npos)
+      log_to_stderr(LogLevel::warning,
+                    fmt::format("--http-hosts has no wildcards, so {} has no effect. List each name", host));
+  }
   // Operators send SIGHUP to make a service read its certificates again, which a member does by itself.
   if (!std::ifstream("/dev/tty")) std::signal(SIGHUP, SIG_IGN);
   std::signal(SIGPIPE, SIG_IGN);
@@ -298,7 +312,7 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   if (std::signal(SIGHUP, SIG_IGN) != SIG_IGN)
     sigaddset(&end, SIGHUP);  // a blocked signal arrives even if it is ignored
   ::pthread_sigmask(SIG_BLOCK, &end, nullptr);
-  options.answer_probes_while_opening = options.answer_probes_while_opening || words.http || !token->empty();
+  options.answer_probes_while_opening = options.answer_probes_while_opening || words.serves_http();
   options.cancel_open = [&end] { return is_pending(end); };
   const auto is_opening = std::make_shared<std::atomic<bool>>(true);
   options.log_sink = [is_opening](LogLevel level, std::string_view line) {
@@ -314,10 +328,11 @@ int run_serve(const ServeWords& words, const Commands& commands) {
     return Exit::done;
   }
   if (!db) return refuse(db.error());
-  if (words.http || !token->empty()) {
+  if (words.serves_http()) {
     HttpOptions http{.token = *token, .hosts = words.http_hosts, .origins = words.http_origins};
     http.body_bytes_max = std::max<std::size_t>(http.body_bytes_max, options.entry_bytes_max);
-    if (const auto served = serve_http(*db, http); !served) return refuse(served.error());
+    const auto served = words.routes != nullptr ? serve_http(*db, http, *words.routes) : serve_http(*db, http);
+    if (!served) return refuse(served.error());
   }
   if (words.redis || !password->empty()) {
     const auto warn = [](std::string_view name) {
@@ -355,6 +370,7 @@ int run_serve(const ServeWords& words, const Commands& commands) {
 void add_serve(Program& program) {
   const auto run = [&commands = program.commands](const ServeWords& words) { return run_serve(words, commands); };
   auto [verb, words] = program.add<ServeWords>("serve", "run a member", serve_details, run);
+  words.routes = program.routes;
   add_path(verb, "DIR", words.directory, "the data directory of this member; it is created if it does not exist");
   const auto text = [&verb = verb](const char* name, std::string& value, const char* kind, const char* description) {
     // An empty value in the configuration file must not turn off --secret.

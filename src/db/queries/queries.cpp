@@ -20,9 +20,6 @@
 namespace flotilla::db {
 namespace {
 
-/// Queries get a third of the processor time of other threads, if both want more than there is.
-constexpr int query_niceness = 5;
-
 /// A query has the errors of a command. Its caller would mistake any other code for one of the member, and try another member.
 Error error_of_query(const Error& error) {
   constexpr std::size_t text_bytes_max = 4096;
@@ -47,7 +44,7 @@ Queries::Queries(detail::DbImpl& db)
       pool_({.reads_max = db.options().query_threads,
              .waiting_max = db.options().pending_calls_max,
              .thread_name = "flotilla-query",
-             .niceness = query_niceness,
+             .niceness = application_niceness,
              .jobs = "queries",
              .begins_late_jobs = true}) {}
 

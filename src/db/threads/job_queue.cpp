@@ -42,6 +42,12 @@ std::optional<Error> JobTerms::why_over() const {
   return Error(Errc::timeout, std::string(too_late));
 }
 
+void JobQueue::set_limits(std::size_t reads_max, std::size_t waiting_max) {
+  const Lock lock(mutex_);
+  settings_.reads_max = reads_max;
+  settings_.waiting_max = waiting_max;
+}
+
 void JobQueue::submit(Job job) {
   Lock lock(mutex_);
   if (const auto refused = make_room_for(job)) {
@@ -51,7 +57,7 @@ void JobQueue::submit(Job job) {
   waiting_.push_back(std::move(job));
   waiting_scans_ += is_scan(waiting_.back()) ? 1 : 0;
   waiting_capped_ += is_capped(waiting_.back()) ? 1 : 0;
-  if (watching_ == 0 || can_begin(waiting_.back())) changed_.notify_one();
+  if (watching_ == 0 || can_begin(waiting_.back())) wake_one();
 }
 
 /// Requires: mutex_ is held.
@@ -99,6 +105,24 @@ bool JobQueue::is_current() const {
   return queue_of_this_thread == this;
 }
 
+/// A thread that begins a job wakes the next one. So a burst of short jobs does not wake a thread for each.
+void JobQueue::wake_one() {
+  if (sleeping_ > 0 && !std::exchange(is_waking_, true)) changed_.notify_one();
+}
+
+void JobQueue::sleep(Lock& lock) {
+  ++sleeping_;
+  if (waiting_.empty()) {
+    changed_.wait(lock);
+  } else {
+    ++watching_;
+    changed_.wait_for(lock, look_interval);
+    --watching_;
+  }
+  --sleeping_;
+  is_waking_ = false;
+}
+
 void JobQueue::serve() {
   queue_of_this_thread = this;
   // On Linux, this concerns only the calling thread.
@@ -108,14 +132,10 @@ void JobQueue::serve() {
     const auto next = find_next();
     if (next != waiting_.end()) {
       run(next, lock);
-    } else if (waiting_.empty()) {
-      changed_.wait(lock);
-    } else if (std::chrono::steady_clock::now() >= next_look_) {
+    } else if (!waiting_.empty() && std::chrono::steady_clock::now() >= next_look_) {
       end_unwanted(lock);
     } else {
-      ++watching_;
-      changed_.wait_for(lock, look_interval);
-      --watching_;
+      sleep(lock);
     }
   }
 }
@@ -134,7 +154,7 @@ void JobQueue::run(std::list<Job>::iterator next, Lock& lock) {
   capped_ += capped;
   waiting_capped_ -= capped;
   // Another thread now watches those that wait, or runs one.
-  if (!waiting_.empty() && (watching_ == 0 || find_next() != waiting_.end())) changed_.notify_one();
+  if (!waiting_.empty() && (watching_ == 0 || find_next() != waiting_.end())) wake_one();
   lock.unlock();
   if (const auto over = settings_.begins_late_jobs ? std::nullopt : job.terms.why_over()) {
     end_job(job, *over);

@@ -1,5 +1,5 @@
-// Runs work that may take long. A member has one queue for backups, comparisons and long reads, one for consumers and one
-// for queries, so that none of these can hold up the others.
+// Runs work that may take long. A member has one queue for backups, comparisons and long reads, one for consumers, one
+// for queries and one for routes, so that none of these can hold up the others.
 #pragma once
 
 #include <atomic>
@@ -19,6 +19,9 @@
 #include "flotilla/thread.hpp"
 
 namespace flotilla::db {
+
+/// Queries and routes get a third of the processor time of other threads, if both want more than there is.
+inline constexpr int application_niceness = 5;
 
 /// For how long the result of a job is wanted.
 struct JobTerms {
@@ -71,6 +74,8 @@ class JobQueue {
   JobQueue& operator=(const JobQueue&) = delete;
   ~JobQueue() { stop(); }
 
+  /// Requires: no job has been submitted.
+  void set_limits(std::size_t reads_max, std::size_t waiting_max);
   void submit(Job job);
   /// Ends the jobs that wait, refuses later ones, and waits for those that run. Requires: the caller is not a job.
   void stop();
@@ -84,11 +89,13 @@ class JobQueue {
   std::optional<Error> make_room_for(const Job& job);
   bool can_begin(const Job& job) const;
   std::list<Job>::iterator find_next();
+  void wake_one();
+  void sleep(Lock& lock);
   void serve();
   void run(std::list<Job>::iterator next, Lock& lock);
   void end_unwanted(Lock& lock);
 
-  const Settings settings_;
+  Settings settings_;
   std::atomic<bool> stopped_ = false;  ///< changes only under mutex_
   std::mutex mutex_;
   std::condition_variable changed_;
@@ -98,6 +105,8 @@ class JobQueue {
   std::size_t waiting_capped_ = 0;
   std::size_t capped_ = 0;    ///< those of `reads_`
   std::size_t watching_ = 0;  ///< threads that will wake up by themselves
+  std::size_t sleeping_ = 0;  ///< these, and the others that wait for changed_
+  bool is_waking_ = false;    ///< one of them has been notified
   std::size_t reads_ = 0;     ///< that run
   bool scans_ = false;        ///< a scan or a copy runs
   std::weak_ptr<void> room_;

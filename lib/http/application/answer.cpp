@@ -1,0 +1,253 @@
+// Takes a request to its handler, and the response back to the client.
+#include <algorithm>
+#include <stdexcept>
+
+#include <fmt/format.h>
+
+#include "flotilla/handler_jobs.hpp"
+#include "flotilla/model/errors.hpp"
+#include "flotilla/model/sign_ins.hpp"
+#include "http/application/visit.hpp"
+#include "http/request/admission.hpp"
+#include "http/request/origins.hpp"
+
+namespace flotilla::http {
+namespace {
+
+unsigned route_status_of(const Error& error) {
+  const std::string_view name = detail::parts_of_error(error).value_or(detail::ErrorParts()).name;
+  if (name == model::Missing::error_name) return 404;
+  if (name == model::Duplicate::error_name) return 409;
+  if (name == model::NotReady::error_name) return 503;
+  return static_cast<unsigned>(status_of(error));
+}
+
+Errc code_of_status(unsigned status) {
+  if (status == 404) return Errc::not_found;
+  if (status == 503) return Errc::overloaded;
+  return status < 500 ? Errc::invalid_argument : Errc::outcome_unknown;
+}
+
+/// Returns the value of Access-Control-Allow-Origin; nullptr if the page of the request is not listed.
+const std::string* allowed_origin(const Visit& visit) {
+  for (const std::string& origin : visit.application.settings().origins) {
+    if (origin == "*" || visit.request[beast::field::origin] == origin) return &origin;
+  }
+  return listed_origin(visit.request, visit.options);
+}
+
+model::Permission permission_of(const Application::Endpoint& endpoint) {
+  if (endpoint.access.audience() != detail::Audience::administrators) return {model::Permission::Kind::nothing};
+  return {model::Permission::Kind::administer, "use this route"};
+}
+
+/// A handler may have taken the value from its client, which must not be able to add headers or a second response.
+void check_response_header(const std::string& name, const std::string& value) {
+  constexpr std::string_view letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.";
+  const auto is_control = [](unsigned char letter) { return (letter < ' ' && letter != '\t') || letter == 0x7f; };
+  if (name.empty() || name.find_first_not_of(letters) != std::string::npos || std::ranges::any_of(value, is_control))
+    throw std::invalid_argument(fmt::format("the header {} has a character that HTTP does not allow", json(name)));
+  for (const char* framing : {"Content-Length", "Transfer-Encoding", "Connection"}) {
+    if (boost::beast::iequals(name, framing)) throw std::invalid_argument("only the server may set the header " + name);
+  }
+}
+
+/// Throws if HTTP cannot carry the response.
+Reply reply_of_response(const Visit& visit, web::Response response) {
+  if (response.status < 200 || response.status > 599)
+    throw std::invalid_argument(fmt::format("the status {} is not between 200 and 599", response.status));
+  const bool is_bodyless = response.status == 204 || response.status == 304;
+  if (is_bodyless && !response.body.empty())
+    throw std::invalid_argument(fmt::format("a response with the status {} cannot have a body", response.status));
+  check_response_header("Content-Type", response.content_type);
+  if (is_bodyless) response.content_type.clear();
+  Reply reply = make_reply(beast::status::ok, response.content_type, std::move(response.body));
+  reply.result(response.status);
+  if (response.status == 401) reply.set(beast::field::www_authenticate, "Bearer");
+  if (const std::string* const origin = allowed_origin(visit)) {
+    reply.set(beast::field::access_control_allow_origin, *origin);
+    reply.set(beast::field::access_control_expose_headers, "*");
+  }
+  for (const auto& [name, value] : response.headers) {
+    check_response_header(name, value);
+    reply.erase(name);
+  }
+  for (const auto& [name, value] : response.headers) reply.insert(name, value);
+  if (!visit.application.settings().origins.empty() || !visit.options.origins.empty())
+    reply.insert(beast::field::vary, "Origin");
+  return reply;
+}
+
+/// Call this while an exception is handled.
+void log_exception(DB& db, std::string_view thrower) {
+  try {
+    throw;
+  } catch (const std::exception& thrown) {
+    detail::log_handler_error(db, fmt::format("{} has failed: {}", thrower, thrown.what()));
+  } catch (...) {
+    detail::log_handler_error(db, fmt::format("{} has thrown something that is not a std::exception", thrower));
+  }
+}
+
+/// The statuses 503 and 507 promise that nothing has happened.
+RouteFailure with_outcome(const Visit& visit, RouteFailure failure) {
+  if (!visit.may_have_written || (failure.status != 503 && failure.status != 507)) return failure;
+  return {504, "an earlier command of this request may have taken effect, but then: " + failure.error.message()};
+}
+
+/// Runs on a thread for handlers.
+Reply reply_of_handler(Visit& visit) {
+  const auto refused = [&visit](RouteFailure failure) {
+    return refusal_of_visit(visit, with_outcome(visit, std::move(failure)));
+  };
+  try {
+    // The token may have ended while the body arrived.
+    if (!visit.caller.name().empty() && (!visit.request.body().empty() || visit.request.chunked())) {
+      const Result<ReadTxn> allowed = read_as(visit.db, visit.caller, permission_of(*visit.endpoint));
+      if (!allowed) web::refuse(allowed.error());
+    }
+    web::Request request(visit);
+    return reply_of_response(visit, visit.endpoint->handler.run(request));
+  } catch (const RouteFailure& failure) {
+    return refused(failure);
+  } catch (const model::Rejected& rejected) {
+    return refused(RouteFailure(rejected.error()));
+  } catch (const tl::bad_expected_access<Error>& missing) {
+    return refused(RouteFailure(missing.error()));
+  } catch (...) {
+    log_exception(visit.db, "the route " + visit.endpoint->name());
+    return refused({500, "the application has failed, and the log of the member says why"});
+  }
+}
+
+/// The job holds the completion, and thereby the coroutines that own `visit` and `reply`.
+asio::awaitable<Result<void>> await_handler(Visit& visit, Reply& reply) {
+  visit.application.prepare_threads(visit.db);
+  return detail::initiate<Result<void>>(
+      [&visit, &reply](auto done) {
+        const auto submit = [&visit, &reply, done] {
+          detail::run_handler(
+              visit.db, visit.is_visitor(), [&visit, &reply] { reply = reply_of_handler(visit); }, done,
+              [&visit] { return visit.exchange->unsent.is_expelled(); });
+        };
+        // If the handler will probably wait for the leader, do that first. It then neither holds a thread nor wakes twice.
+        const Exchange& exchange = *visit.exchange;
+        const bool is_linearizable = exchange.target.value("consistency").value_or("linearizable") == "linearizable";
+        if (!exchange.reads() || !is_linearizable || !visit.endpoint->has_queried) return submit();
+        visit.db.barrier([&visit, submit](Result<Index> reached) {
+          visit.barrier = std::move(reached);
+          submit();
+        });
+      },
+      use_awaitable);
+}
+
+/// Returns false if the target is malformed.
+bool find_endpoint(Visit& visit, std::string_view target) {
+  visit.parts = parts_of_path(target.substr(0, target.find('?')));
+  if (target.find('%') != std::string_view::npos) {
+    if (!parse_target(target)) return false;
+    for (std::string& part : visit.parts) part = percent_decode(part).value_or("");
+  }
+  const auto method = visit.request.method_string();
+  visit.endpoint = visit.application.find({method.data(), method.size()}, visit.parts);
+  return true;
+}
+
+Reply refusal_of_path(const Visit& visit) {
+  const std::string methods = visit.application.methods_of(visit.parts);
+  if (methods.empty()) return refusal_of_visit(visit, {404, "there is no such path"});
+  Reply reply = refusal_of_visit(visit, {405, "this path takes " + methods});
+  reply.set(beast::field::allow, methods);
+  return reply;
+}
+
+/// Requires: the token is valid.
+std::optional<RouteFailure> find_user(Visit& visit) {
+  const web::Access& access = visit.endpoint->access;
+  if (!access.is_for_users()) return std::nullopt;
+  visit.user = model::user_of(visit.caller, access.issuer()).value_or("");
+  if (!visit.user.empty()) return std::nullopt;
+  return RouteFailure(
+      403, fmt::format("this route needs a sign-in of the issuer {}, and takes no other token", json(access.issuer())));
+}
+
+/// Neither the client's address nor a password that a browser has stored counts here.
+asio::awaitable<std::optional<RouteFailure>> find_caller(Visit& visit, SignIn& sign_in) {
+  const detail::Audience audience = visit.endpoint->access.audience();
+  if (audience == detail::Audience::anyone) co_return std::nullopt;
+  std::string token(explicit_token(visit.request));
+  if (token.empty()) {
+    if (audience == detail::Audience::optional_sign_in) co_return std::nullopt;
+    co_return RouteFailure(401, "send the header `Authorization: Bearer TOKEN`");
+  }
+  if (!is_equal_secret(token, visit.options.token)) {
+    const model::Permission wanted = permission_of(*visit.endpoint);
+    Result<model::Caller> holder = co_await sign_in.holder_of(visit.db, token, wanted);
+    if (!holder) co_return RouteFailure(holder.error());
+    visit.caller = std::move(*holder);
+  }
+  visit.token = std::move(token);
+  co_return find_user(visit);
+}
+
+Reply preflight_of(const Visit& visit) {
+  Reply reply = reply_of_response(visit, {204});
+  allow_requests(reply);
+  // With fewer methods, a page could not read why its request is wrong.
+  reply.set(beast::field::access_control_allow_methods, "GET, HEAD, POST, PUT, PATCH, DELETE");
+  return reply;
+}
+
+}  // namespace
+
+RouteFailure::RouteFailure(Error why) : error(std::move(why)), status(route_status_of(error)) {}
+
+RouteFailure::RouteFailure(unsigned its_status, std::string message)
+    : error(code_of_status(its_status), std::move(message)), status(its_status) {}
+
+Reply refusal_of_visit(const Visit& visit, const RouteFailure& failure) {
+  const web::Response usual =
+      web::Response{failure.status, make_reply(failure.error).body(), "application/json"}.with_header(
+          "Flotilla-Error", std::string(to_string(failure.error.errc())));
+  try {
+    if (const auto& on_error = visit.application.settings().on_error)
+      return reply_of_response(visit, on_error(failure.error, usual));
+  } catch (...) {
+    log_exception(visit.db, "Routes::on_error");
+  }
+  return reply_of_response(visit, usual);
+}
+
+asio::awaitable<std::optional<Reply>> admit_visit(Visit& visit, std::string_view target, SignIn& sign_in) {
+  const bool is_listed = allowed_origin(visit) != nullptr;
+  if (const auto objection = objection_to_open(visit.request, is_listed, visit.options))
+    co_return refusal_of_visit(visit,
+                               RouteFailure(static_cast<unsigned>(objection->status), std::string(objection->why)));
+  if (is_listed && visit.request.method() == beast::verb::options) co_return std::nullopt;
+  if (!find_endpoint(visit, target)) co_return refusal_of_visit(visit, RouteFailure(400, "the path is malformed"));
+  if (visit.endpoint == nullptr) co_return refusal_of_path(visit);
+  const std::optional<RouteFailure> failure = co_await find_caller(visit, sign_in);
+  if (failure) co_return refusal_of_visit(visit, *failure);
+  co_return std::nullopt;
+}
+
+asio::awaitable<void> answer_visit(Exchange& exchange, Visit& visit) {
+  Reply reply;
+  if (visit.endpoint == nullptr) {
+    reply = preflight_of(visit);
+  } else {
+    visit.exchange = &exchange;
+    const Result<void> ran = co_await await_handler(visit, reply);
+    if (!ran) reply = refusal_of_visit(visit, with_outcome(visit, RouteFailure(ran.error())));
+    if (ran) visit.endpoint->has_queried = visit.has_queried;
+  }
+  if (visit.may_have_written) {
+    exchange.set_index(reply);
+  } else if (visit.index) {
+    reply.set("Flotilla-Index", std::to_string(visit.index.value));
+  }
+  co_await exchange.send(std::move(reply));
+}
+
+}  // namespace flotilla::http

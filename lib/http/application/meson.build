@@ -1,0 +1,1 @@
+http_sources += files('answer.cpp', 'application.cpp', 'pattern.cpp', 'request.cpp')

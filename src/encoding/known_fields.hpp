@@ -1,0 +1,11 @@
+// Reads the JSON of clients that send more than a program wants to know.
+#pragma once
+
+#include "encoding/typed_value.hpp"
+
+namespace flotilla::encoding {
+
+/// Like encode_json(), but skips the fields of an object that its structure lacks.
+Result<Bytes> encode_known_fields(const detail::TypeTree& type, JsonView value, const ValueSource& source);
+
+}  // namespace flotilla::encoding
