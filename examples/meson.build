@@ -18,6 +18,7 @@ foreach name, parts : {
   'protocol': ['protocol.cpp', []],
   'redis_bank': ['redis/bank.cpp', []],
   'web': ['web.cpp', asio_dep],
+  'conduit': ['conduit/main.cpp', openssl_dep],
 }
   ladder += {name: executable(name, parts[0], dependencies: [flotilla_dep, parts[1]], cpp_args: '-O0')}
   ladder_programs += ladder[name]

@@ -24,3 +24,4 @@ test('tpcc', tpcc_test, args: '-tse=tpcc.processes', suite: 'unit', timeout: 120
 test('tpcc_processes', tpcc_test, args: '-ts=tpcc.processes', env: {'TPCC_PROGRAM': tpcc_program.full_path()},
   depends: tpcc_program, suite: 'process', timeout: 120)
 test('tpcc_lines', find_program('tpcc_lines.sh'), suite: 'style')
+test('conduit', find_program('conduit_test.py'), args: ladder['conduit'], suite: 'process', timeout: 240)
