@@ -39,6 +39,7 @@ nav:
           - docs/migrating.md
       - Operating:
           - docs/operate.md
+          - docs/kubernetes.md
           - SECURITY.md
           - docs/upgrading.md
           - docs/import.md

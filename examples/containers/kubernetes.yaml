@@ -77,6 +77,9 @@ spec:
             - --secret=/secret/cluster
             - --http-token=/secret/token
             - --http-hosts=flotilla,flotilla.$(NAMESPACE),flotilla.$(NAMESPACE).svc,flotilla.$(NAMESPACE).svc.cluster.local
+            # These fit the memory request below; see docs/kubernetes.md.
+            - --set=client_memory_bytes_max=128MiB
+            - --set=pending_bytes_max=64MiB
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
@@ -87,7 +90,7 @@ spec:
             httpGet: {path: /readyz, port: 7481}
             periodSeconds: 5
           resources:
-            requests: {cpu: 500m, memory: 512Mi}
+            requests: {cpu: 500m, memory: 1Gi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
-"""Validates the files in examples/containers with their own tools, and runs their command lines.
+"""Validates the files in examples/containers and packaging/helm with their own tools, and runs their command lines.
 
 It needs no container engine: a container is a process with a loopback address, and a volume is a directory.
 containers.sh starts it.
 """
+import base64
+import contextlib
 import json
 import os
 import re
@@ -12,14 +14,20 @@ import subprocess
 import sys
 import tempfile
 import time
+import urllib.error
 import urllib.request
 from pathlib import Path
 
 root = Path(__file__).resolve().parents[2]
 examples = root / "examples/containers"
+chart = root / "packaging/helm"
 image = (root / "packaging/Containerfile").read_text()
 entrypoint = json.loads(re.search(r"(?m)^ENTRYPOINT (.*)", image)[1])
 http = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+kubectl = ["kubectl", "--server=https://127.0.0.1:6443", "--certificate-authority=apiserver.crt", "--token=token",
+           "--kubeconfig=/dev/null", "--warnings-as-errors"]
+helm = ["helm", "--kube-apiserver=https://127.0.0.1:6443", "--kube-ca-file=apiserver.crt", "--kube-token=token",
+        "--kubeconfig=/dev/null", "--namespace=default"]
 
 
 def run(*command, **options):
@@ -111,8 +119,9 @@ def compose():
     try_cluster(list(checks), lambda member: member.start(["sh", "-c", checks[member]]).wait() == 0)
 
 
-def validate_for_kubernetes():
-    """Returns the objects as a real API server stores them. It applies the strictest Pod Security Standard."""
+@contextlib.contextmanager
+def api_server():
+    """Runs a real API server. It applies the strictest Pod Security Standard."""
     Path("users.csv").write_text("token,test,test,system:masters\n")
     run("openssl", "genrsa", "-out", "accounts.key", "2048")
     servers = [subprocess.Popen(line.split(), stderr=open(f"{line.split()[0]}.log", "w")) for line in [
@@ -120,73 +129,221 @@ def validate_for_kubernetes():
         "kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address 127.0.0.1 --advertise-address 127.0.0.1"
         " --endpoint-reconciler-type none --cert-dir . --token-auth-file users.csv --service-account-issuer test"
         " --service-account-key-file accounts.key --service-account-signing-key-file accounts.key"]]
-    kubectl = ["kubectl", "--server=https://127.0.0.1:6443", "--certificate-authority=apiserver.crt", "--token=token",
-               "--kubeconfig=/dev/null", "--warnings-as-errors"]
     try:
         for path in "/readyz", "/api/v1/namespaces/default":
             ask = [*kubectl, "get", "--raw", path]
             wait_until(lambda: subprocess.run(ask, capture_output=True).returncode == 0, *servers)
         run(*kubectl, "label", "namespace", "default", "pod-security.kubernetes.io/warn=restricted")
-        text = run(*kubectl, "apply", "--validate=strict", "--output=json", "--filename", examples / "kubernetes.yaml")
-        members = next(item for item in json.loads(text)["items"] if item["kind"] == "StatefulSet")
-        # The server checks less in the template of a StatefulSet than in a pod.
-        pod = json.loads(json.dumps(members["spec"]["template"])) | {"apiVersion": "v1", "kind": "Pod"}
-        pod["metadata"]["name"] = "pod"
-        pod["spec"]["volumes"] += [{"name": claim["metadata"]["name"], "persistentVolumeClaim": {"claimName": "claim"}}
-                                   for claim in members["spec"]["volumeClaimTemplates"]]
         run(*kubectl, "create", "serviceaccount", "default")
-        run(*kubectl, "create", "--dry-run=server", "--filename=-", input=json.dumps(pod))
-        return {(item["kind"], item["metadata"]["name"]): item["spec"] for item in json.loads(text)["items"]}
-    except AssertionError:
-        sys.exit("".join(log.read_text()[-2000:] for log in work.glob("*.log")))
+        yield
     finally:
+        if any(server.poll() is not None for server in servers):
+            print("".join(log.read_text()[-2000:] for log in work.glob("*.log")))
         for server in servers:
             server.kill()
             server.wait()
 
 
-def kubernetes():
-    objects = validate_for_kubernetes()
-    spec = objects["StatefulSet", "flotilla"]
-    # Without these, the members would wait for each other forever.
-    assert spec["podManagementPolicy"] == "Parallel"
-    assert objects["Service", spec["serviceName"]]["publishNotReadyAddresses"]
-    (main,), (volume,) = spec["template"]["spec"]["containers"], spec["template"]["spec"]["volumes"]
-    given = work / "given"
-    given.mkdir()
-    for name in "cluster", "token":
-        run("flotilla", "secret", given / name)
-        (given / name).chmod(volume["secret"]["defaultMode"])
+def get(*words):
+    return json.loads(run(*kubectl, "get", "--output=json", *words))
 
-    members = []
-    for pod in [f"flotilla-{number}" for number in range(spec["replicas"])]:
-        def container(description):
-            volumes = {mount["mountPath"]: given if mount["name"] == volume["name"] else work / pod / mount["name"]
-                       for mount in description["volumeMounts"]}
-            return Container(volumes, {one["name"]: one.get("value", pod) for one in description.get("env", [])})
 
-        member = container(main)
-        words = [re.sub(r"\$\((\w+)\)", lambda name: member.variables[name[1]], word) for word in main["args"]]
-        member.serve(f"{pod}.{spec['serviceName']}", entrypoint + words)
-        members.append(member)
+class StatefulSet:
+    """Does the work of the controller and the nodes, from the objects as the API server stores them."""
 
-    def is_ready(member):
-        probe = main["readinessProbe"]["httpGet"]
+    def __init__(self, name):
+        self.name = name
+        self.members = []
+        self.read()
+        # Without these, the members would wait for each other forever.
+        assert self.spec["podManagementPolicy"] == "Parallel"
+        assert get("service", self.spec["serviceName"])["spec"]["publishNotReadyAddresses"]
+        self.port = get("service", name)["spec"]["ports"][0]["targetPort"]
+        # The server checks less in the template of a StatefulSet than in a pod.
+        pod = json.loads(json.dumps(self.spec["template"])) | {"apiVersion": "v1", "kind": "Pod"}
+        pod["metadata"]["name"] = name
+        pod["spec"]["volumes"] += [{"name": claim["metadata"]["name"], "persistentVolumeClaim": {"claimName": "claim"}}
+                                   for claim in self.spec["volumeClaimTemplates"]]
+        run(*kubectl, "create", "--filename=-", input=json.dumps(pod))
+
+        (self.secret,) = (volume for volume in pod["spec"]["volumes"] if "secret" in volume)
+        self.given = work / name
+        self.given.mkdir()
+        for file, content in get("secret", self.secret["secret"]["secretName"])["data"].items():
+            (self.given / file).write_bytes(base64.b64decode(content))
+            (self.given / file).chmod(self.secret["secret"]["defaultMode"])
+
+    def read(self):
+        self.spec = get("statefulset", self.name)["spec"]
+        (self.main,) = self.spec["template"]["spec"]["containers"]
+
+    def container(self, pod):
+        volumes = {one["mountPath"]: self.given if one["name"] == self.secret["name"] else work / pod / one["name"]
+                   for one in self.main["volumeMounts"]}
+        return Container(volumes, {one["name"]: one.get("value", pod) for one in self.main["env"]})
+
+    def words(self, member):
+        return [re.sub(r"\$\((\w+)\)", lambda name: member.variables[name[1]], word)
+                for word in self.main.get("command", entrypoint) + self.main["args"]]
+
+    def add_pods(self):
+        for number in range(len(self.members), self.spec["replicas"]):
+            pod = f"{self.name}-{number}"
+            for claim in self.spec["volumeClaimTemplates"]:
+                run(*kubectl, "create", "--filename=-", input=json.dumps({
+                    "apiVersion": "v1", "kind": "PersistentVolumeClaim", "spec": claim["spec"],
+                    "metadata": {"name": f"{claim['metadata']['name']}-{pod}"}}))
+            member = self.container(pod)
+            member.serve(f"{pod}.{self.spec['serviceName']}", self.words(member))
+            self.members.append(member)
+
+    def request(self, member, path, host=None):
+        token = (self.given / "token").read_text().strip()
+        headers = {"Host": f"{host or self.name}:{self.port}", "Authorization": f"Bearer {token}"}
+        try:
+            return http.open(urllib.request.Request(f"http://{member.address}:{self.port}{path}", headers=headers))
+        except urllib.error.HTTPError as refusal:
+            return refusal
+
+    def is_ready(self, member):
+        probe = self.main["readinessProbe"]["httpGet"]
         try:
             http.open(f"http://{member.address}:{probe['port']}{probe['path']}").close()
         except OSError:
             return False
-        port = objects["Service", "flotilla"]["ports"][0]["targetPort"]
-        headers = {"Host": f"flotilla:{port}", "Authorization": "Bearer " + (given / "token").read_text().strip()}
-        http.open(urllib.request.Request(f"http://{member.address}:{port}/metrics", headers=headers)).close()
+        assert self.request(member, "/metrics").status == 200
         return True
 
-    try_cluster(members, is_ready)
+    def wait(self):
+        wait_until(lambda: all(map(self.is_ready, self.members)), *(member.process for member in self.members))
+
+    def stop(self):
+        for member in self.members:
+            member.process.kill()
+            member.process.wait()
+
+
+def kubernetes():
+    for name in "cluster", "token":
+        run("flotilla", "secret", name)
+    run(*kubectl, "create", "secret", "generic", "flotilla", "--from-file=cluster", "--from-file=token")
+    run(*kubectl, "apply", "--validate=strict", "--filename", examples / "kubernetes.yaml")
+    cluster = StatefulSet("flotilla")
+    cluster.add_pods()
+    try_cluster(cluster.members, cluster.is_ready)
+
+
+def refusal(*command, **options):
+    done = subprocess.run(command, text=True, capture_output=True, **options)
+    assert done.returncode != 0, f"{command} has succeeded"
+    return done.stdout + done.stderr
+
+
+def deploy(release, *values):
+    return [*helm, "upgrade", "--install", release, chart, "--set=image=example", *(f"--set={one}" for one in values)]
+
+
+def bad_values_are_refused():
+    run(*helm, "lint", "--strict", chart, "--set=image=example")
+    for value in ("image=", "program=a b", "replicas=1", "replicas=4", "replica=3", "storage=20", "spread=no",
+                  "hosts={example:80}", "resources.requests.memory=512m", "args={--cluster=a:1}", "args={--join,a:1}"):
+        assert re.match(r"\w+", value)[0] in refusal(*deploy("bad", value)), value
+    for release in "1st", "a.b", "a" * 44:
+        assert "the name of a release" in refusal(*deploy(release))
+
+
+def tenants_stay_apart(one):
+    """The second tenant has a program of its own, and is named like a Service of the first."""
+    Path("values.yaml").write_text("""
+        program: auction
+        hosts: [shop.example]
+        settings: {check_bytes_per_second: 10000000, rejoin_if_damaged: true}
+        args: [--priority=$(PRIORITY), --http-origins=https://shop.example]
+        env: [{name: PRIORITY, value: "1"}]
+        volumes: [{name: archive, persistentVolumeClaim: {claimName: archive}}]
+        volumeMounts: [{name: archive, mountPath: /archive}]
+    """)
+    notes = run(*deploy("shop-members"), "--values=values.yaml")
+    other = StatefulSet("shop-members-flotilla")
+    other.add_pods()
+    other.wait()
+    assert "All steps are done" in other.members[0].run(*re.search(r" -- (.*)", notes)[1].split())
+    assert other.request(other.members[0], "/tables/lots", "shop.example").status == 200
+
+    pods = [pod["metadata"] for pod in get("pods")["items"]]
+    for item in get("services,pdb,statefulsets", "--selector=app.kubernetes.io/name=flotilla")["items"]:
+        selector = item["spec"]["selector"].get("matchLabels", item["spec"]["selector"])
+        chosen = [pod["name"] for pod in pods if selector.items() <= pod["labels"].items()]
+        assert chosen == [item["metadata"]["annotations"]["meta.helm.sh/release-name"] + "-flotilla"]
+    assert one.request(other.members[0], "/metrics", other.name).status == 401
+    stranger = f"--connect={other.members[0].address}:7481"
+    assert "secret" in refusal("flotilla", "ls", stranger, env=one.members[0].variables)
+    other.stop()
+
+
+def secrets_survive():
+    def secret():
+        return get("secret", "kept-flotilla")["data"]
+
+    run(*deploy("kept"))
+    first = secret()
+    run(*deploy("kept", "image=newer"))
+    assert secret() == first
+    run(*kubectl, "patch", "secret", "kept-flotilla", "--patch", json.dumps({"stringData": {"token": "rotated"}}))
+    rotated = secret()
+    for command in deploy("kept"), [*helm, "rollback", "kept", "1"], [*helm, "uninstall", "kept"], deploy("kept"):
+        run(*command)
+        assert secret() == rotated, command
+    assert "kind: Secret" not in run(*helm, "template", "kept", chart, "--set=image=example")
+
+
+def resizing_keeps_one_cluster(shop):
+    def restart(members):
+        for member in members:
+            member.process = member.start(shop.words(member))
+        shop.wait()
+        count = shop.spec["replicas"]
+        for member in shop.members:
+            assert member.run("flotilla", "get", "greetings", "world") == "hello\n"
+            assert len(json.load(shop.request(member, "/status"))["members"]) == count
+
+    extra = shop.container("shop-flotilla-3")  # as after `kubectl scale`
+    assert "own address" in refusal(*map(extra.translate, shop.words(extra)))
+
+    # The new members are a majority, and start while all that have the data are down.
+    run(*deploy("shop", "replicas=7"))
+    shop.read()
+    shop.add_pods()
+    for member in shop.members[3:]:
+        wait_until(lambda: "shop-flotilla-0" in refusal("flotilla", "status", env=member.variables), member.process)
+    restart(shop.members[:3])
+
+    for _ in range(4):
+        remove, delete = re.findall(r"`(.*?)`", refusal(*deploy("shop")))
+        shop.members[0].run(*remove.split(), "--yes")
+        run(*kubectl, *delete.split()[1:])
+    run(*deploy("shop"))
+    shop.read()
+    shop.stop()
+    del shop.members[3:]
+    restart(shop.members)
+    shop.stop()
+
+
+def helm_chart():
+    bad_values_are_refused()
+    run(*deploy("shop"))
+    shop = StatefulSet("shop-flotilla")
+    shop.add_pods()
+    tenants_stay_apart(shop)
+    try_cluster(shop.members, shop.is_ready)
+    resizing_keeps_one_cluster(shop)
+    secrets_survive()
 
 
 if os.getpid() != 1:
     sys.exit("run containers.sh instead, because this program changes its network and its /etc/hosts")
-os.environ["PATH"] = f"{Path(sys.argv[1]).resolve().parent}:{os.environ['PATH']}"
+os.environ["PATH"] = ":".join([*(str(Path(program).resolve().parent) for program in sys.argv[1:]), os.environ["PATH"]])
 with tempfile.TemporaryDirectory() as folder:
     work = Path(folder)
     os.chdir(work)
@@ -195,5 +352,7 @@ with tempfile.TemporaryDirectory() as folder:
     Path("hosts").write_text("127.0.0.1 localhost\n")
     run("mount", "--bind", "hosts", "/etc/hosts")
     compose()
-    kubernetes()
+    with api_server():
+        kubernetes()
+        helm_chart()
 print("containers: ok")

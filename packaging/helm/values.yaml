@@ -1,0 +1,33 @@
+# docs/kubernetes.md shows how to use this chart.
+
+# The image, which is required, and the name or path of the program in it.
+image: ""
+program: flotilla
+
+# The number of members: 3, 5 or 7. With `spread`, each one needs a node of its own.
+replicas: 3
+spread: true
+
+# The volume of each member. Kubernetes does not let an upgrade change these.
+storage: 20Gi
+storageClass: ""
+
+# The names under which HTTP clients reach the members, besides those of the Service. They have no port.
+hosts: []
+
+# Further options of `serve`, such as --http-origins=https://shop.example.com.
+args: []
+
+# Fields of Options, as for `serve --set`. If you raise these two, raise the memory request too.
+settings:
+  client_memory_bytes_max: 128MiB
+  pending_bytes_max: 64MiB
+
+# These go into the pod as they are.
+resources:
+  requests: {cpu: 500m, memory: 1Gi}
+env: []
+volumes: []
+volumeMounts: []
+imagePullSecrets: []
+nodeSelector: {}
