@@ -54,7 +54,8 @@ inline Id my_article(model::Reader txn, const Text& slug) {
 
 inline void add_commands(Commands& all) {
   const auto run_sign_up = [](WriteTxn& txn, const User& user) { return users(txn).append(user); };
-  all.add(sign_up, run_sign_up, model::needs(users, by_username, by_email));  // no rule holds before `migrate`
+  // No rule holds before the first migration, so nobody may sign up until it has added the last one.
+  all.add(sign_up, run_sign_up, model::needs(users, by_username, by_email, has_short_image));
   all.add(edit_user, [](WriteTxn& txn, const UserChange& to) {
     if (to.password) model::end_sign_ins(txn, issuer.name, std::to_string(me(txn)));
     return account_of(users(txn).update(me(txn), [&](User& user) {

@@ -28,9 +28,10 @@ struct User {
 };
 constexpr auto by_username = model::unique("by_username", model::folded(&User::username));
 constexpr auto by_email = model::unique("by_email", model::folded(&User::email));
-constexpr auto users = model::table<Id, User>("users", sized("username", &User::username, 1, 100),
-                                              sized("email", &User::email, 3, 254), sized("bio", &User::bio, 0, 1000),
-                                              sized("image", &User::image, 0, 1000), by_username, by_email);
+constexpr auto has_short_image = sized("image", &User::image, 0, 1000);
+constexpr auto users =
+    model::table<Id, User>("users", sized("username", &User::username, 1, 100), sized("email", &User::email, 3, 254),
+                           sized("bio", &User::bio, 0, 1000), has_short_image, by_username, by_email);
 
 struct Follow {
   Id reader = 0, author = 0;
