@@ -152,14 +152,15 @@ class LiveSession {
     }
     Result<WantedQuery> wanted = wanted_by(request);
     if (!wanted) return fail(wanted.error());
-    const model::QueryOptions options{.consistency = request.at_least ? Consistency::local : Consistency::linearizable,
-                                      .at_least = request.at_least,
-                                      .caller = caller_};
+    // This covers every index that the cluster has sent. A wait for `at_least` would outlast a stopped query, so one client could
+    // use up the member's places for waiting reads.
+    const model::QueryOptions options{.consistency = Consistency::linearizable, .caller = caller_};
     Result<model::LiveQuery> live = exchange_.db.live_query(
         wanted->function->name, std::move(wanted->args),
-        [to = unsent_.get(), id = request.id, function = wanted->function,
+        [to = unsent_.get(), id = request.id, at_least = request.at_least, function = wanted->function,
          is_readable = request.is_readable](const Result<model::Answer<>>& answer) {
           try {
+            if (answer && answer->index < at_least) return to->put(unreached(id, at_least));
             to->put(message_of(id, answer ? answer_as_json(*function, *answer, is_readable) : fail(answer.error())));
           } catch (const std::bad_alloc&) {
             to->end();
@@ -200,6 +201,11 @@ class LiveSession {
   static UnsentResults::Message message_of(std::uint64_t id, const Result<std::string>& answer) {
     if (!answer) return failure(id, answer.error(), model::is_denied(answer.error()));
     return {id, fmt::format(R"({{"id":{},{})", id, std::string_view(*answer).substr(1))};
+  }
+  static UnsentResults::Message unreached(std::uint64_t id, Index at_least) {
+    const std::string why =
+        fmt::format("this cluster has no entry {}, so it was restored or is another one", at_least.value);
+    return failure(id, Error(Errc::invalid_argument, why), true);
   }
   static UnsentResults::Message failure(std::uint64_t id, const Error& why, bool is_last) {
     const beast::status status = why == Errc::unknown_command && is_last ? beast::status::not_found : status_of(why);

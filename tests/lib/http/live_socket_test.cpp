@@ -50,10 +50,9 @@ TEST_CASE("socket: each query gets its own results, goes on after a failed run, 
   server.put("t", "b", "4");
   CHECK(is_result(socket.next(), 1, "4"));
 
-  socket.send(follow_key(3, "a", R"(,"at_least":)" + std::to_string(server.db().read()->index().value + 1)));
-  CHECK(is_result(socket.ask(follow_key(4, "b")), 4, "4"));
-  server.put("t", "a", "5");
-  CHECK(is_result(socket.next(), 3, "5"));
+  const std::string index = std::to_string(server.db().read()->index().value);
+  CHECK(has(socket.ask(follow_key(3, "a", R"(,"at_least":1000)" + index)), "has no entry"));
+  CHECK(is_result(socket.ask(follow_key(3, "a", R"(,"at_least":)" + index)), 3, "3"));
 }
 
 TEST_CASE("socket: a refused query leaves the others alone") {
