@@ -45,6 +45,7 @@ language() {
     *.cpp | *.cc | *.c) echo source ;;
     *.hpp | *.h) echo header ;;
     *.py | *.pyi) echo python ;;
+    *.js | *.mjs | *.cjs | *.ts) echo script ;;
     *.sh | *.bash) echo shell ;;
     *)
       read -r -n 100 first <"$1" || true
@@ -63,6 +64,13 @@ check() {
   # shellcheck disable=SC2016  # for the inner shell
   printf '%s\0' "$@" | xargs -0 -n 1 -P "$jobs" bash -c \
     'output=$("$@" 2>&1) || { printf "%s\nlint: %s FAILED on %s\n" "$output" "$1" "${!#}"; exit 1; }' - "${command[@]}" || failed=1
+}
+
+# check_with_node TOOL ARGUMENT...: these tools start slowly, so one run has all files.
+check_with_node() {
+  local tool=tests/javascript/node_modules/.bin/$1
+  [ -x "$tool" ] || die "$1 is missing. ./dev lint installs it."
+  "$tool" "${@:2}" || { echo "lint: $1 FAILED" && failed=1; }
 }
 
 # clang-tidy needs the flags of each source, which a unity build does not list. For a header, or a source that Meson does
@@ -98,7 +106,7 @@ if [ "$*" = --list ]; then
   exit
 fi
 
-sources=() headers=() new_headers=() python=() typed=() shell=()
+sources=() headers=() new_headers=() python=() typed=() shell=() scripts=()
 while read -r -d '' file; do
   kind=$(language "$file")
   [ "$kind" != header ] || new_headers+=("$file")
@@ -107,6 +115,7 @@ while read -r -d '' file; do
     source) sources+=("$file") ;;
     header) headers+=("$file") ;;
     shell) shell+=("$file") ;;
+    script) scripts+=("$file") ;;
     python)
       python+=("$file")
       [[ /$file =~ /tests/|/test_[^/]*$|_test\.py$ ]] || typed+=("$file")
@@ -120,6 +129,8 @@ check shellcheck --external-sources --source-path=SCRIPTDIR -- "${shell[@]}"
 check flake8 -- "${python[@]}"
 # One at a time, because the runs share a cache, and two scripts may have the same name.
 jobs=1 check mypy --strict --follow-imports=silent --cache-dir=build/mypy -- "${typed[@]}"
+[ ${#scripts[@]} -eq 0 ] || check_with_node eslint --config tests/javascript/eslint.config.js --max-warnings 0 "${scripts[@]}"
+[[ ${scripts[*]} != *lib/typescript/* ]] || check_with_node tsc --strict --noEmit --project lib/typescript
 if [ $((${#sources[@]} + ${#headers[@]})) -gt 0 ]; then
   configure
   # Compiling all sources alone takes long, so `./dev release sources` does that.
@@ -128,4 +139,4 @@ if [ $((${#sources[@]} + ${#headers[@]})) -gt 0 ]; then
   tests/lint_tidy.py $build "$jobs" "$alone" "${new_headers[@]}" -- "${sources[@]}" "${headers[@]}" || failed=1
 fi
 [ $failed -eq 0 ] || exit 1
-echo "lint: ok (new files: $((${#sources[@]} + ${#headers[@]})) C++, ${#python[@]} Python, ${#shell[@]} shell)"
+echo "lint: ok (new files: $((${#sources[@]} + ${#headers[@]})) C++, ${#python[@]} Python, ${#shell[@]} shell, ${#scripts[@]} JavaScript)"

@@ -11,6 +11,8 @@ git clone --quiet --shared "$source" "$work/clone"
 cd "$work/clone"
 cp "$source"/{.clang-format,.clang-tidy,.flake8} .
 cp "$source"/tests/{lint.sh,lint_tidy.py} tests
+mkdir tests/javascript/node_modules
+ln -s "$source"/tests/javascript/node_modules/{.bin,*} tests/javascript/node_modules
 export XDG_CACHE_HOME=$work/cache
 commit() { git add --all && git -c user.name=test -c user.email=test@example.org commit --quiet --no-gpg-sign -m "$1"; }
 
@@ -31,6 +33,8 @@ fails F401 'tests/planted ü.py' 'import os'
 fails no-untyped-def packaging/planted.py 'def planted(x):\n    return x'
 fails SC2086 tests/planted.sh "#!/bin/sh\necho \$1"
 fails SC2086 packaging/planted "#!/usr/bin/env bash\necho \$1"
+fails no-undef tests/planted.mjs 'planted();'
+fails 'tsc FAILED' lib/typescript/src/planted.js 'export const planted = (x) => x;'
 passes tests/planted.py 'def planted(x):\n    return x'
 passes packaging/planted.py 'def planted(x: int) -> int:\n    return x'
 
