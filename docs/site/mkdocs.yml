@@ -36,10 +36,13 @@ nav:
           - docs/testing.md
           - docs/c.md
           - docs/python.md
+          - docs/typescript.md
+          - docs/websocket.md
           - docs/migrating.md
       - Operating:
           - docs/operate.md
           - docs/kubernetes.md
+          - docs/proxies.md
           - SECURITY.md
           - docs/upgrading.md
           - docs/import.md

@@ -5,6 +5,7 @@ test('install', find_program('consumers.sh'), args: meson.project_build_root(), 
   timeout: 120, priority: 1)
 test('package', find_program('package.sh'), args: meson.project_build_root(), depends: installed_targets, suite: 'release',
   timeout: 120, priority: 1)
+test('npm', find_program('npm.sh'), args: ladder['auction'], suite: 'release', timeout: 120)
 test('wheel', find_program('wheel.sh'), args: meson.project_build_root(), depends: flotilla_python_shared, suite: 'release',
   timeout: 60)
 if get_option('examples')

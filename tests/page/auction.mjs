@@ -2,12 +2,25 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Cluster } from './cluster.mjs';
 
 export const markup = '<img src=x onerror=alert(1)>  & </code>';
 export const large = 2n ** 53n + 1n;  // the first integer that a JavaScript number cannot hold
+
+/// Serves the files of the example at `origin`.
+export async function serveSite() {
+  const site = createServer(({ url }, answer) => {
+    const [path, type] = url.endsWith('.js') ? [url, 'text/javascript'] : ['/index.html', 'text/html'];
+    readFile(new URL(`../../examples/auction${path}`, import.meta.url))
+      .then((file) => answer.writeHead(200, { 'Content-Type': type }).end(file), () => answer.writeHead(404).end());
+  });
+  await new Promise((ready) => site.listen(0, '127.0.0.1', ready));
+  return Object.assign(site, { origin: `http://127.0.0.1:${site.address().port}` });
+}
 
 export class Auction extends Cluster {
   tokens = { member: 'the token of the members themselves' };
@@ -31,6 +44,12 @@ export class Auction extends Cluster {
   async admit(name, ...rights) {
     this.tokens[name] = await this.run('token', 'create', name, ...rights);
     return this.tokens[name];
+  }
+  /// Gives the leadership to this member.
+  async lead(member) {
+    await this.run('status', '--wait');
+    if (await this.leader() !== member) await this.run('transfer', member.address);
+    assert.equal(await this.leader(), member);
   }
   /// Runs a command as `name`, on any member that answers, and returns the text of its result.
   async call(name, command, body) {

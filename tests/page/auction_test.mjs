@@ -1,16 +1,12 @@
 // The page of examples/auction, served from an origin of its own, while the members of its cluster are killed.
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { createServer } from 'node:http';
 import { after, before, test } from 'node:test';
-import { Auction, large, markup } from './auction.mjs';
+import { Auction, large, markup, serveSite } from './auction.mjs';
 import { closeBrowser, faults, looksGood, open, text } from './browser.mjs';
 import { eventually } from './cluster.mjs';
 
-const file = readFileSync(new URL('../../examples/auction/index.html', import.meta.url));
-const site = createServer((_, answer) => answer.writeHead(200, { 'Content-Type': 'text/html' }).end(file));
 const auction = new Auction();
-let alice, bob;
+let site, alice, bob;
 
 const says = (page, selector, wanted) => eventually(async () => assert.match(await text(page, selector), wanted));
 
@@ -26,8 +22,8 @@ async function bid(page, lot, amount) {
 }
 
 before(async () => {
-  await new Promise((ready) => site.listen(0, '127.0.0.1', ready));
-  const origin = `http://127.0.0.1:${site.address().port}`;
+  site = await serveSite();
+  const { origin } = site;
   await auction.start(3, ['--http-origins', origin]);
   await auction.openLot('Ship\'s bell', 100);
   await auction.openLot(markup, large);
@@ -66,7 +62,7 @@ test('each bidder sees the bids of the other, and keeps what is typed', async ()
 
 test('a bid whose reply is lost is repeated, and counts once', async () => {
   let isLost = false;
-  await alice.route('**/commands/bid', async (route) => {
+  await alice.route(/\/commands\/bid/, async (route) => {
     isLost = (await route.fetch()).ok();
     await route.abort();
   }, { times: 1 });

@@ -16,7 +16,7 @@ run() {
     tests) ./dev test --preset release all -limits && ./dev test --redis-clients --preset release ;;
     asan) ./dev test --preset asan unit process sim ;;
     tsan) ./dev test --preset tsan threads ;;
-    install) ./dev test --preset release install package wheel containers symbols && ./dev package --from-source ;;
+    install) ./dev test --preset release install package wheel npm containers symbols && ./dev package --from-source ;;
     upgrade)
       # Release 0.1.0 cannot share a cluster with a later one.
       mapfile -t releases < <(awk '/^[1-9]/ { print $2 }' tests/release/commits.txt)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A standard generator makes a typed client from the description that a member gives to a named token.
+"""A standard generator, and that of our npm package, make typed clients from a member's description.
 
 usage: client_test.py PROGRAM DECLARED_TABLES
 """
@@ -89,6 +89,25 @@ class Client(SchemaCase):
         self.assertEqual(json.loads(ran.stdout), {
             'saved': {'result': None}, 'city': 'Rome', 'refused': [422, 'sold_out'], 'emails': ['007'],
             'hasIndex': True, 'caller': 'web', 'rows': [[7, ['new']]], 'parts': ['top', 'inner', 'core']})
+
+    def test_our_client_has_true_types(self):
+        member = self.serve(application('values'))
+        self.ask(member, 'migrate')
+        (self.files / 'node_modules').unlink()
+        (self.files / 'package.json').write_text('{"type": "module"}')
+        package = subprocess.check_output([HERE / '../../lib/typescript/pack.sh', self.files], text=True).strip()
+        subprocess.run(['npm', 'install', '--offline', '--silent', package], cwd=self.files, check=True)
+        for name, target in ('plain.json', '/openapi.json'), ('stored.json', '/openapi.json?typed'):
+            (self.files / name).write_text(member.http('GET', target)[1], encoding='latin-1')
+        generator = 'node_modules/.bin/flotilla-types'
+        self.assertIn('Use /openapi.json?typed', self.node(generator, 'plain.json', 'plain.ts').stderr)
+        shutil.copy(HERE / 'typed.ts', self.files)
+        compiler = [MODULES / '.bin/tsc', '--strict', '--skipDefaultLibCheck', '--target', 'es2022', '--module',
+                    'nodenext', '--typeRoots', HERE / '../javascript/node_modules/@types', '--types', 'node']
+        for words in ([generator, member.address, 'api.ts'], [generator, 'stored.json', 'stored.ts'],
+                      [*compiler, 'typed.ts'], ['typed.js', member.address]):
+            ran = self.node(*words)
+            self.assertEqual(ran.returncode, 0, ran.stdout + ran.stderr)
 
 
 if not shutil.which('node') or not MODULES.is_dir():

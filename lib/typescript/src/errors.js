@@ -1,0 +1,77 @@
+/** @import { Message } from './types.js' */
+import { bytesIn } from './text.js';
+
+export class FlotillaError extends Error {
+  name = 'FlotillaError';
+  /** The HTTP status, or 0 if the client has made this error. */
+  status = 0;
+
+  /**
+   * @param {string} message
+   * @param {string} code such as `not_found`
+   * @param {ErrorOptions} [options]
+   */
+  constructor(message, code, options) {
+    super(message, options);
+    this.code = code;
+  }
+}
+
+/** The application has answered with a typed error. `name` is its name, and `data` has its fields. */
+export class Rejected extends FlotillaError {
+  /** @type {unknown[]} */
+  data = [];
+}
+
+/** The token is unknown, revoked or expired (status 401), or lacks a permission (403). */
+export class Denied extends FlotillaError {
+  name = 'Denied';
+}
+
+/** No member has served the request. A command has had no effect. */
+export class Unavailable extends FlotillaError {
+  name = 'Unavailable';
+}
+
+/** The command may have taken effect. Repeat it with `requestId` to find out. */
+export class OutcomeUnknown extends FlotillaError {
+  name = 'OutcomeUnknown';
+
+  /**
+   * @param {string} requestId
+   * @param {unknown} cause
+   */
+  constructor(requestId, cause) {
+    super(`the command may have taken effect, or may still do so. Repeat it with the request id ${requestId}. ` +
+      `It ended with: ${reasonOf(cause)}`, 'outcome_unknown', { cause });
+    this.requestId = requestId;
+  }
+}
+
+/** A member has not answered, and may be frozen or cut off. */
+export class Silent extends Error {}
+
+/** @param {Message} failure */
+export function errorOf({ error, code = 'invalid_argument', status = 0, name, data = [] }) {
+  const message = typeof error === 'string' ? error : new TextDecoder().decode(bytesIn(error));
+  if (name !== undefined) return Object.assign(new Rejected(message, code), { status, name, data });
+  return Object.assign(new (status === 401 || status === 403 ? Denied : FlotillaError)(message, code), { status });
+}
+
+/**
+ * Whether another member, or the same one later, may do what this one did not.
+ * @param {unknown} failure
+ */
+export function isOfMember(failure) {
+  return !(failure instanceof FlotillaError) || [500, 502, 503, 504].includes(failure.status) || failure.code === 'disk_full';
+}
+
+/** @param {unknown} failure */
+export function isOfToken(failure) {
+  return failure instanceof Denied && failure.status === 401;
+}
+
+/** @param {unknown} failure */
+export function reasonOf(failure) {
+  return failure instanceof Error ? failure.message : String(failure);
+}

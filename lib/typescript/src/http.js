@@ -1,0 +1,115 @@
+// Single requests to one member.
+/** @import { Message, Request } from './types.js' */
+import { reasonOf } from './errors.js';
+import { parse } from './json.js';
+import { isObject } from './values.js';
+
+/** Pages and their workers have an origin. */
+export const isBrowser = typeof globalThis.origin === 'string';
+
+/** The request has certainly not left this machine. */
+export class NotSent extends Error {}
+
+/** @param {string} member */
+export function urlOf(member) {
+  return (member.includes('://') ? member : `http://${member}`).replace(/\/+$/, '');
+}
+
+/** @param {string} member */
+export function checkAddress(member) {
+  try {
+    if (!/^\/|[?#@]/.test(member) && /^https?:$/.test(new URL(urlOf(member)).protocol)) return;
+  } catch {
+    // It is no URL at all.
+  }
+  throw new TypeError(`"${member}" is no address such as 127.0.0.1:7481 or https://db.example.com`);
+}
+
+/**
+ * @param {string} what
+ * @param {unknown} value
+ */
+export function headerValue(what, value) {
+  if (typeof value === 'string' && /^[ -~]+$/.test(value) && value === value.trim()) return value;
+  throw new TypeError(`${what} is a string of printable ASCII that is not empty, and has no space at its ends`);
+}
+
+/**
+ * @param {string} member
+ * @param {string} target
+ * @param {RequestInit} options
+ */
+export async function send(member, target, options) {
+  try {
+    return await fetch(urlOf(member) + target, { redirect: 'manual', cache: 'no-store', ...options });
+  } catch (error) {
+    if (options.signal?.aborted) throw new Error('it does not answer in time');
+    // A browser tells a page nothing about the cause.
+    if (isBrowser) throw new Error(`it cannot be reached, or it lacks --http-origins ${globalThis.origin}`);
+    const cause = error instanceof Error && error.cause ? error.cause : error;
+    const code = isObject(cause) ? String(cause.code) : '';
+    throw new (['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN'].includes(code) ? NotSent : Error)(reasonOf(cause) || code);
+  }
+}
+
+/**
+ * @param {string} member
+ * @param {Request} request
+ * @param {string | undefined} token
+ * @param {AbortSignal} signal
+ */
+export function post(member, { path, parameters, body, requestId }, token, signal) {
+  const headers = new Headers({ 'Content-Type': 'application/json' });
+  if (token !== undefined) headers.set('Authorization', `Bearer ${token}`);
+  if (requestId !== undefined) headers.set('Idempotency-Key', requestId);
+  return send(member, `${path}?${new URLSearchParams(parameters)}`, { method: 'POST', headers, body, signal });
+}
+
+/**
+ * Returns undefined unless the text is a JSON object.
+ * @param {string} text
+ * @returns {Message | undefined}
+ */
+export function messageIn(text) {
+  try {
+    const message = parse(text);
+    return isObject(message) ? message : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Reads a result with its index, or an error with its code and status.
+ * @param {Response} response
+ * @returns {Promise<Message>}
+ */
+export async function readAnswer(response) {
+  const { ok, status, headers } = response;
+  const text = await response.text();
+  const message = messageIn(text);
+  if (ok && message?.result !== undefined) return { result: message.result, index: Number(headers.get('Flotilla-Index')) };
+  if (ok) throw new Error(`its answer is not that of a member: ${text.slice(0, 200)}`);
+  // An error without a code may come from a proxy, which may have passed the request on before it failed.
+  const code = headers.get('Flotilla-Error') ?? (status >= 500 ? 'outcome_unknown' : 'invalid_argument');
+  if (message?.error !== undefined) return { ...message, code, status };
+  const content = status < 400 ? 'a redirect, which this client does not follow' : text.slice(0, 200);
+  return { error: `the answer has the status ${status}: ${content}`, code, status };
+}
+
+/**
+ * Returns why the member does not pass the probe, or undefined.
+ * @param {string} member
+ * @param {string} probe
+ * @param {AbortSignal} signal
+ */
+export async function problemOf(member, probe, signal) {
+  try {
+    const response = await send(member, probe, { signal });
+    const text = await response.text();
+    // Another status comes from a proxy that hides the probes, and says nothing about the member.
+    return response.status >= 500 ? text.trim().slice(0, 200) : undefined;
+  } catch (error) {
+    return reasonOf(error);
+  }
+}

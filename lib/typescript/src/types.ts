@@ -1,0 +1,110 @@
+// The types that several modules share. Nothing here exists at run time.
+import type { FlotillaError } from './errors.js';
+
+export interface ClientOptions<F extends Functions = Untyped> {
+  /** A function is called for the first request, and again whenever a member no longer accepts its last token. */
+  token?: string | (() => string | Promise<string>) | undefined;
+  /** What `flotilla-types` has generated for your program. */
+  api?: Api<F>;
+  /** For each call, with all of its attempts. Default: 30,000. */
+  timeoutMs?: number;
+}
+
+export interface CallOptions {
+  /** A command takes effect at most once for each id. Default: a new one. */
+  requestId?: string;
+  timeoutMs?: number;
+}
+
+export interface QueryOptions {
+  /** The default is `linearizable`. `session` needs no leader, and sees all that this client has written or seen. */
+  consistency?: 'linearizable' | 'session' | 'local';
+  timeoutMs?: number;
+}
+
+export interface Observer<T> {
+  /** Gets the current result, and each new one. `index` is the last log entry that it reflects. */
+  onResult(value: T, from: { index: number; member: string }): void;
+  /** Says why the last result is no longer current. Unless the query has ended, a result follows when the problem has passed. */
+  onError(error: FlotillaError): void;
+}
+
+export interface LiveQuery {
+  readonly hasEnded: boolean;
+  /** No handler runs after this. */
+  stop(): void;
+}
+
+/** An integer is a bigint if a number could not hold it. */
+export type SqlValue = null | number | bigint | string | Uint8Array;
+export interface Rows {
+  columns: string[];
+  rows: SqlValue[][];
+}
+
+/** Describes a value at run time. */
+export type Shape =
+  | 'unknown' | 'null' | 'boolean' | 'integer' | 'bigint' | 'float' | 'string' | 'text' | 'time'
+  | { names: string[] } | { is: number } | { list: Shape } | { tuple: Shape[] } | { map: Shape }
+  | { fields: Record<string, Shape> } | { anyOf: Shape[] } | { named: string };
+
+export interface Signature {
+  args: unknown;
+  result: unknown;
+}
+export interface Functions {
+  commands: Record<string, Signature>;
+  queries: Record<string, Signature>;
+}
+export type Untyped = Record<keyof Functions, Record<string, { args: object; result: unknown }>>;
+
+/** Has the shapes of all results. */
+export interface Api<F extends Functions = Functions> {
+  isReadable: boolean;
+  commands: Record<string, Shape>;
+  queries: Record<string, Shape>;
+  named: Record<string, Shape>;
+  /** Is never set, and only carries the types. */
+  functions?: F;
+}
+
+/** The arguments may be left out if there are none. */
+export type ArgsAnd<S extends Signature, Options> =
+  [] extends S['args'] ? [args?: S['args'], options?: Options] : [args: S['args'], options?: Options];
+
+// The rest is internal.
+
+/** The body of an answer, or a message of /live. */
+export interface Message {
+  id?: number;
+  index?: number;
+  result?: unknown;
+  error?: unknown;
+  code?: string;
+  status?: number;
+  name?: string;
+  data?: unknown[];
+  ended?: boolean;
+  stale?: string;
+}
+
+export interface Request {
+  path: string;
+  parameters: Record<string, string>;
+  body: string;
+  requestId?: string;
+}
+
+/** A query or statement, both as a request and as the fields of a message of /live. */
+export interface Question extends Request {
+  fields: string;
+}
+
+/** Carries live queries to one member. */
+export interface Channel {
+  start(id: number, question: Question): void;
+  stop(id: number): void;
+  close(): void;
+}
+export type OpenChannel =
+  (member: string, token: string | undefined, hear: (message: Message) => void, fail: (why: unknown) => void) => Channel;

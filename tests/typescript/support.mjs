@@ -1,0 +1,45 @@
+// What the tests of the client in Node.js share.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { WebSocket } from 'ws';
+import { Client } from '../../lib/typescript/src/index.js';
+import { eventually } from '../page/cluster.mjs';
+
+export const patiently = (check) => eventually(check, 120);
+
+/// The values of the global WebSocket with which the client takes each way.
+export const transports = Object.entries({ socket: globalThis.WebSocket ?? WebSocket, events: undefined });
+
+/// The client is closed after the test.
+export function connect(context, members, token) {
+  const client = new Client(members.map(({ address }) => address), { token, timeoutMs: 120_000 });
+  context.after(() => client.close());
+  return client;
+}
+
+export async function listen(server) {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return `127.0.0.1:${server.address().port}`;
+}
+
+/// Remembers what a live query says.
+export class Seen {
+  all = [];
+
+  onResult(value, from) {
+    this.all.push({ value, ...from });
+  }
+  onError(error) {
+    this.all.push({ error });
+  }
+  get last() {
+    return this.all.at(-1) ?? {};
+  }
+  /// For the query `history`.
+  showsBid(amount) {
+    return patiently(() => assert.equal(this.last.value.bids[0]?.amount, amount));
+  }
+  fails(expected) {
+    return patiently(() => assert.throws(() => { throw this.last.error; }, expected));
+  }
+}
