@@ -139,9 +139,14 @@ TEST_CASE("socket: a client that does not read is cut off at the limit on memory
   REQUIRE(is_result(reader.ask(follow_key(1, "k")), 1, "v"));
   for (int id = 0; id < 256; ++id) sleeper.send(follow_key(id, "large"));
   for (int id = 0; id < 256; ++id) sleeper.next();
-  const unsigned open = server.db().status().connections.open;
+  // This one shares their runs, and is told last.
+  std::atomic<int> told = 0;
+  const auto last =
+      server.db().live_query(find(Place{"t", "large"}), [&](const Result<model::Answer<Found>>&) { ++told; });
+  REQUIRE(eventually([&] { return told == 1; }));
   server.put("t", "large", std::string(100'000, 'x'));
-  REQUIRE(eventually([&] { return server.db().status().connections.open < open; }));
+  REQUIRE(eventually([&] { return told == 2; }));
+  for (int results = 1; !sleeper.next().empty(); ++results) REQUIRE(results < 256);
   server.put("t", "k", "w");
   CHECK(is_result(reader.next(), 1, "w"));
 }
