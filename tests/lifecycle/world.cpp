@@ -160,9 +160,10 @@ void World::with_planned_crash(std::chrono::microseconds within, const std::func
   revive();
 }
 
-Result<Bytes> World::call(std::size_t member, std::string_view command, const std::vector<Bytes>& args) {
+Result<Bytes> World::call(std::size_t member, std::string_view command, const std::vector<Bytes>& args,
+                          CallOptions options) {
   const std::vector<std::string_view> views(args.begin(), args.end());
-  const CallOptions options{.request_id = std::to_string(++requests_)};
+  if (options.request_id.empty()) options.request_id = std::to_string(++requests_);
   std::optional<Result<Bytes>> result;
   wait_until(fmt::format("the call of {} ends", command), [&] {
     result.reset();

@@ -76,7 +76,8 @@ class World {
   /// Lets a member crash during the next call or migration.
   void plan_crash() { is_crash_planned_ = true; }
   /// Repeats a call under one request id until its outcome is known.
-  Result<Bytes> call(std::size_t member, std::string_view command, const std::vector<Bytes>& args);
+  Result<Bytes> call(std::size_t member, std::string_view command, const std::vector<Bytes>& args,
+                     CallOptions options = {});
   /// Migrates again if the member crashes.
   Result<void> migrate(std::size_t member, detail::MigrateOptions options = {});
 
