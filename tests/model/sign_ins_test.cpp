@@ -196,7 +196,7 @@ TEST_CASE("sign-ins: each way to end them closes their streams, and only theirs"
   });
   put(db, "t", "k", "v");
   anna.until("v");
-  CHECK(runs <= 3);  // the first view of the feed may cause one run
+  CHECK(runs <= 4);  // the first run may be repeated for the first view of the feed, and for a change during it
   check_end([&](const std::string&) { return model::revoke_token(db, "web"); });
   check_end([&](const std::string&) { return model::end_all_sign_ins(db, "web"); });
 }

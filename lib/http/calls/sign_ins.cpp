@@ -39,6 +39,8 @@ Result<detail::SignInCall> issuing_call(const Exchange& exchange) {
     }
   }
   if (!user || !seconds) return fail(wrong);
+  // A user must not be able to become another one through a body that was joined from texts.
+  if (body->size() / 2 > (issuer ? 3U : 2U)) return fail(Errc::invalid_argument, "the body has a field twice");
   const std::chrono::seconds lifetime(std::min<std::uint64_t>(*seconds, 1ULL << 40));  // so that it cannot overflow
   return issuer_for(exchange, issuer).map([&](const std::string& name) {
     return detail::SignInCall::issue({name}, *user, lifetime);

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "flotilla/model/tokens.hpp"
 #include "http/request/text.hpp"
 #include "lib/http_server.hpp"
 #include "lib/json_schema.hpp"
@@ -52,6 +53,9 @@ std::map<std::string, Example> examples(const std::string& own) {
       {"remove_consumer", {"/consumers/c", "", 501}},
       {"read_events", {"/consumers/c/events", "", 404}},
       {"acknowledge_events", {"/consumers/c/acknowledge?position=1", "", 404}},
+      {"issue_sign_in", {"/sign-ins", R"({"user":"ann","seconds":60,"issuer":"web"})"}},
+      {"end_sign_ins", {"/sign-ins/ann?issuer=web", "", 204}},
+      {"end_sign_in", {"/sign-in", "", 400}},
       {"backup", {"/backup"}},
       {"status", {"/status"}},
       {"metrics", {"/metrics"}},
@@ -87,7 +91,8 @@ std::string answer_error(const Json& document, const Json& operation, const std:
 }  // namespace
 
 TEST_CASE("each request that the member describes exists, and has the answer that it describes") {
-  HttpServer server;
+  HttpServer server({}, 64U << 20, standard_commands().add(model::tokens));
+  REQUIRE(model::create_token(server.db(), "web", {}));
   REQUIRE(server.db().command("put", {"t", "k", "v"}).get().has_value());
   const Json document = Json::parse(body_of(server.ask("GET", "/openapi.json")));
   CHECK(document["openapi"] == "3.1.0");

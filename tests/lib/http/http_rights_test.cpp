@@ -7,8 +7,10 @@
 #include <vector>
 
 #include "flotilla/model/sign_ins.hpp"
+#include "flotilla/routes.hpp"
 #include "http/exchange/routes.hpp"
 #include "http/request/admission.hpp"
+#include "lib/http/live_socket.hpp"
 #include "lib/http/shop.hpp"
 
 namespace flotilla::test::shop {
@@ -62,6 +64,7 @@ std::map<std::string, std::vector<Attempt>> attempts() {
       {"POST /queries/{name}",
        {{"/queries/find", {"asker"}, 200, R"([["t","k"]])"},
         {"/queries/find?watch", {"asker"}, 200, R"([["t","k"]])"}}},
+      {"GET /live", {{"/live", everybody, 426}}},
       {"POST /sql", {{"/sql", {"analyst"}, 501, R"({"sql":"SELECT 1"})"}}},
       {"POST /commands/{name}",
        {{"/commands/whoami", {"caller"}}, {"/commands/put", {"writer"}, 200, R"(["t","k","new"])"}}},
@@ -105,11 +108,11 @@ struct Credential {
   int refusal = 0;  ///< the status with which everything but the probes is refused; 0: it has all rights
 };
 
-std::string sign_in_of(Server& server, const model::Issuer& issuer) {
+std::string sign_in_of(HttpServer& server, const model::Issuer& issuer) {
   return model::issue_sign_in(server.db(), issuer, "ann", 1h).value().token;
 }
 
-std::string expired_sign_in_of(Server& server, const model::Issuer& issuer) {
+std::string expired_sign_in_of(HttpServer& server, const model::Issuer& issuer) {
   const model::SignIn brief = model::issue_sign_in(server.db(), issuer, "ann", 1ms).value();
   std::this_thread::sleep_until(brief.expires);
   return brief.token;
@@ -140,8 +143,8 @@ std::vector<Credential> credentials_of(Server& server, bool has_token) {
 
 void check_attempt(Server& server, const std::string& method, const Attempt& attempt, const Credential& credential) {
   INFO(method, " ", attempt.target, " as ", credential.name);
-  const bool is_probe = attempt.target == "/healthz" || attempt.target == "/readyz";
-  const bool is_allowed = is_probe || credential.refusal == 0 || attempt.allowed.contains(credential.name);
+  const bool is_open = attempt.target == "/live" || attempt.target == "/healthz" || attempt.target == "/readyz";
+  const bool is_allowed = is_open || credential.refusal == 0 || attempt.allowed.contains(credential.name);
   Connection client(server, method, attempt.target, credential.header + attempt.headers, attempt.body);
   CHECK(status_of(client.head()) == (is_allowed ? attempt.status : credential.refusal));
   if (server.db().get("t", "k").value() == "old") return;
@@ -173,6 +176,65 @@ TEST_CASE("each route admits exactly the tokens that have its right") {
       }
     }
     CHECK(tried.size() == all.size());
+  }
+}
+
+TEST_CASE("no route serves a foreign origin, whatever its token") {
+  Server server({.token = "old"});
+  for (const auto& [route, all] : attempts()) {
+    const Attempt& attempt = all.front();
+    const std::string head =
+        Connection(server, route.substr(0, route.find(' ')), attempt.target, bearer("old") + page, attempt.body).head();
+    CHECK_MESSAGE((status_of(head) == 403 && !has(head, "Access-Control")), head);
+  }
+}
+
+TEST_CASE("the socket admits exactly the tokens that may run the query") {
+  Server server({.token = "old"});
+  server.put("t", "k", "v");
+  std::vector<Credential> credentials = credentials_of(server, true);
+  add_sign_ins(server, credentials);
+  for (const Credential& credential : credentials) {
+    CAPTURE(credential.name);
+    CHECK(LiveSocket(server, page + credential.header).status == 403);
+    LiveSocket socket(server);
+    const std::string token = credential.header.substr(credential.header.rfind(' ') + 1);
+    socket.sign_in(token.substr(0, token.find('\r')));
+    if (credential.refusal != 401) socket.send(R"({"id":1,"query":"find","args":[["t","k"]]})");
+    const bool is_allowed = credential.refusal == 0 || credential.name == "asker";
+    CHECK(has(socket.next(), is_allowed ? R"("value":"v")" : R"("status":)" + std::to_string(credential.refusal)));
+  }
+}
+
+TEST_CASE("the expiry of a sign-in ends its socket and its watch") {
+  Server server;
+  const std::string token =
+      model::issue_sign_in(server.db(), {"web", holders.at("reader")}, "ann", 300ms).value().token;
+  LiveSocket socket(server);
+  socket.sign_in(token);
+  Connection watch(server, "GET", "/tables/t?watch", bearer(token));
+  watch.until("the sign-in has expired");
+  CHECK(has(socket.next(), "the sign-in has expired"));
+  CHECK(socket.next().empty());
+}
+
+TEST_CASE("the routes of an application serve neither an expired sign-in nor a foreign origin") {
+  const std::vector<web::Access> kinds{web::optional_sign_in("web"), web::signed_in("web"), web::any_token,
+                                       web::administrators};
+  web::Routes routes;
+  for (std::size_t at = 0; at < kinds.size(); ++at)
+    routes.get("/api/" + std::to_string(at), kinds[at], [](web::Request&) {});
+  const auto serve = [&](DB& db, HttpOptions given) { return serve_http(db, std::move(given), routes); };
+  HttpServer server({}, 64U << 20, commands(), {}, {.serve = serve});
+  const std::string valid = bearer(sign_in_of(server, {"web", holders.at("admin")}));
+  const std::string expired = bearer(expired_sign_in_of(server, {"web"}));
+  for (std::size_t at = 0; at < kinds.size(); ++at) {
+    const auto status_with = [&](const std::string& headers) {
+      return status_of(server.ask("GET", "/api/" + std::to_string(at), "", headers));
+    };
+    CHECK(status_with(valid) == (at + 1 < kinds.size() ? 204 : 403));
+    CHECK(status_with(expired) == 401);
+    CHECK(status_with(valid + page) == 403);
   }
 }
 
