@@ -83,3 +83,16 @@ for (const [name, socket] of transports) {
     }
   });
 }
+
+test('calls and sockets get past a frozen member', async (context) => {
+  [[, globalThis.WebSocket]] = transports;
+  const fresh = await startNginx();  // it takes all three members in turn
+  const lots = await Promise.all(auction.members.map(async () => Number(await auction.openLot('frozen', 0))));
+  (await auction.leader()).process.kill('SIGSTOP');
+  await Promise.all(lots.map(async (lot) => {
+    const [client, seen] = [connect(context, [fresh], auction.tokens.bob), new Seen()];
+    client.live('history', [lot, ''], seen);
+    await client.call('bid', { lot, amount: 1 });
+    await seen.showsBid(1);
+  }));
+});

@@ -200,13 +200,16 @@ for (const [name, socket] of transports) {
     client.live('history', [lot, ''], seen);
     await seen.showsBid(undefined);
     await auction.end(others);
-    await seen.fails({ name: 'Unavailable', message: /leader/ });
+    // This is the reason of /readyz, which comes long before the member ends the connection.
+    await seen.fails({ name: 'Unavailable', message: /leader\)$/ });
     const late = new Seen();
     connect(context, [alone], tokens.bob).live('board', [], late);
     await late.fails({ message: /leader/ });
     assert.ok(late.all.every(({ error }) => error));
     assert.ok(await client.query('board', [], { consistency: 'session' }));
-    await assert.rejects(connect(context, others, tokens.bob).call('bid', [], { timeoutMs: 2000 }), { message: /ECONNREFUSED/ });
+    await assert.rejects(client.query('board', [], { timeoutMs: 100 }), { name: 'Unavailable' });
+    // A refused connection leaves no doubt about the command.
+    await assert.rejects(connect(context, [...others, alone], 'wrong').call('bid'), { name: 'Denied' });
     for (const member of others) member.start();
     await seen.showsBid(undefined);
   });
