@@ -29,6 +29,8 @@ class Waiting(ProgramCase):
         self.addCleanup(secure.close)
         secure.request('GET', '/healthz')
         self.assertEqual(secure.getresponse().status, 200)
+        secure.request('POST', '/commands/noop')
+        self.assertEqual(secure.getresponse().getheader('Flotilla-Error'), 'no_leader')
         member.close()
         self.assertIn(b'has ended before it was open', member.log.read_bytes())
         self.program.environment['REPAIRED'] = '1'

@@ -37,8 +37,10 @@ std::string answer_to_probe(std::string_view request) {
   const std::string body = fmt::format("{}\n", is_alive ? "ok" : still_opening);
   return fmt::format(
       "HTTP/1.1 {}\r\nContent-Type: text/plain\r\nCache-Control: no-store\r\nConnection: close\r\n"
-      "Content-Length: {}\r\n\r\n{}",
-      is_alive ? "200 OK" : "503 Service Unavailable", body.size(), is_head ? "" : body);
+      "{}Content-Length: {}\r\n\r\n{}",
+      is_alive ? "200 OK" : "503 Service Unavailable",
+      is_alive ? "" : "Flotilla-Error: no_leader\r\n",  // without a code, clients must assume that a write has run
+      body.size(), is_head ? "" : body);
 }
 
 void read_probe(const std::shared_ptr<Stream>& stream, std::string begun) {

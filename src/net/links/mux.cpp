@@ -29,6 +29,24 @@ struct Service {
   bool peeked = false;
 };
 
+/// A browser's EventSource gives up after an error status, but tries again if the connection closes.
+bool wants_http_answer(std::string_view bytes) {
+  const std::string_view line = bytes.substr(0, bytes.find('\r'));
+  return (line.ends_with(" HTTP/1.1") || line.ends_with(" HTTP/1.0")) &&
+         bytes.find("text/event-stream") == std::string_view::npos;
+}
+
+/// If the connection just closed, the client could not know that its write had no effect.
+std::string answer_without_http(std::string_view request) {
+  constexpr std::string_view body =
+      R"({"error":"this member does not serve HTTP. Unless it is starting or stopping, run it with --http, or call )"
+      "serve_http() in its program\"}\n";
+  return fmt::format(
+      "HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\nFlotilla-Error: unknown_command\r\n"
+      "Cache-Control: no-store\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{}",
+      body.size(), request.starts_with("HEAD ") ? "" : body);
+}
+
 }  // namespace
 
 class Mux::Impl {
@@ -79,6 +97,12 @@ class Mux::Impl {
     }
     /// The connection with the highest number is dropped first.
     unsigned suspicion() const { return may_be_member && host->second <= connections_of_a_member ? 0 : host->second; }
+    /// The connection stays until the other side has read the reason, or until its deadline.
+    void answer_and_finish(std::string reason) {
+      refused = true;
+      connection->send(SharedBytes(std::move(reason)));
+      connection->finish();
+    }
 
     void on_data(std::string_view bytes) override {
       if (!refused) mux.classify(self, bytes);
@@ -193,6 +217,10 @@ void Mux::Impl::classify(Waiting::iterator which, std::string_view bytes) {
   const bool asks_for_token = first == token_clients_tag && service;
   if (first < application_tags_begin && !asks_for_token && !which->connection->trusted()) return refuse(*which);
   if (!service && is_text(first)) service = default_service;
+  if (!service && is_text(first) && wants_http_answer(bytes)) {
+    ++stats.unknown_tag;
+    return which->answer_and_finish(answer_without_http(bytes));
+  }
   std::unique_ptr<Counted> connection = std::move(which->connection);
   connection->pause();
   waiting_.erase(which);
@@ -244,9 +272,7 @@ bool Mux::Impl::serve_silent(Waiting::iterator which) {
   return true;
 }
 
-/// The connection stays until the other side has read the reason, or until its deadline.
 void Mux::Impl::refuse(Unclassified& stranger) {
-  stranger.refused = true;
   ++stats.refused;
   log_refusal(*stranger.connection, "it wanted to talk to this member without the secret of the cluster");
   const Error why(
@@ -254,8 +280,7 @@ void Mux::Impl::refuse(Unclassified& stranger) {
       "this cluster has a secret or certificates, which the connection did not use: set Options::secret_file "
       "(--secret), or the options for a certificate",
       detail::Cause::credentials);
-  stranger.connection->send(SharedBytes(encode_refusal(why)));
-  stranger.connection->finish();
+  stranger.answer_and_finish(encode_refusal(why));
 }
 
 void Mux::Impl::log_refusal(const Connection& stranger, std::string_view why) {
