@@ -64,7 +64,9 @@ namespace {
 
 /// Runs a check of `program` on the data of a store. A damaged one passes, because its member must run to be repaired.
 Result<void> check_on(Store& store, OwnProgram& program, Result<void> (OwnProgram::*check)(const OwnProgram::Data&)) {
-  if (!store.schema() && program.notes()->meanings.tables.empty() && program.notes()->parameters.empty()) return {};
+  const bool has_types = !program.notes()->meanings.tables.empty() || !program.notes()->parameters.empty();
+  const auto had_types = [](const auto& member) { return !member.second.empty(); };
+  if (!store.schema() && !has_types && std::ranges::none_of(store.nodes()->shapes, had_types)) return {};
   const auto txn = store.read();
   if (!txn) return fail(txn.error());
   const auto checked = (program.*check)({*txn, *store.nodes(), store.applied().configuration});

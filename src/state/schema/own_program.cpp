@@ -1,16 +1,55 @@
 #include "state/schema/own_program.hpp"
 
+#include <algorithm>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 
+#include "base/command_label.hpp"
 #include "base/log_sink.hpp"
 #include "state/schema/fit.hpp"
 #include "state/schema/meanings.hpp"
 #include "state/schema/verify.hpp"
 
 namespace flotilla::state {
+namespace {
+
+/// The commands of which a version is typed in this program and untyped in that of the member, or the reverse.
+std::set<std::string> retyped_commands(const Commands& commands, const Nodes& nodes, NodeId member) {
+  std::set<std::string> names;
+  const auto shapes = nodes.shapes.find(member);
+  if (shapes == nodes.shapes.end()) return names;
+  for (const auto& [name, versions] : commands.all()) {
+    for (const auto& [version, command] : versions) {
+      const std::string label = command_label(name, version);
+      if (std::ranges::binary_search(nodes.commands.at(member), label) &&
+          shapes->second.contains(label) != command.types.has_value())
+        names.insert(name);
+    }
+  }
+  names.erase(std::string(schema_command));  // its shape is a fingerprint
+  return names;
+}
+
+/// Checking the arguments would not be enough: the text "5" is also the encoding of the number 53.
+std::optional<std::string> retyped_timer(const ReadTxn& txn, const std::set<std::string>& retyped) {
+  if (retyped.empty()) return std::nullopt;
+  constexpr std::size_t page = 64;
+  for (auto timers = txn.timers(page); !timers.empty(); timers = txn.timers(page, timers.back().id)) {
+    for (const detail::Timer& timer : timers) {
+      if (timer.args.empty() || !retyped.contains(timer.command)) continue;
+      return fmt::format(
+          "the command '{}' has changed between bytes and typed parameters, but a timer waits with the old ones. Keep "
+          "the command as it was, and give the new one another name",
+          timer.command);
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace
 
 OwnProgram::OwnProgram(const Commands& commands, LogSink log_sink)
     : commands_(commands),
@@ -111,6 +150,14 @@ Result<void> OwnProgram::check_meanings(const Data& data, bool is_own) {
       problem = misreading(other);
       if (problem) break;
     }
+  }
+  if (!problem && is_own) {
+    const auto differs = [&](const auto& row) {
+      return row.first != self_ && data.members.is_voter(row.first) &&
+             !retyped_commands(commands_, data.nodes, row.first).empty();
+    };
+    if (rows.empty() || std::ranges::any_of(data.nodes.shapes, differs))
+      problem = retyped_timer(data.txn, retyped_commands(commands_, data.nodes, self_));
   }
   if (problem && !accepts_changes_) return fail(misfit_error(*problem));
   if (problem) warn("the option accept_changed_schema overrides this: " + *problem);
