@@ -11,13 +11,13 @@ thread_local char last_message[4096];
 thread_local int last_code = FLOTILLA_OK;
 thread_local unsigned long shortages = 0;
 
+}  // namespace
+
 /// Sums of sizes must not overflow. Nothing that the database stores comes near this limit.
 void require_plausible(std::size_t size) {
   if (size < UINT32_MAX) return;
   throw std::invalid_argument("the size or count " + std::to_string(size) + " is too large; was it a negative number?");
 }
-
-}  // namespace
 
 bool is_last_error(int code) {
   return code == last_code;

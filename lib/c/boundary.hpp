@@ -46,6 +46,9 @@ void require(const auto&... pointers) {
   if (((pointers == nullptr) || ...)) throw std::invalid_argument("a pointer that this function needs is null");
 }
 
+/// Does the same if a size or a count is absurdly large.
+void require_plausible(std::size_t size);
+
 std::string_view view_of(flotilla_bytes bytes);
 std::vector<std::string_view> views_of(const flotilla_bytes* all, std::size_t count);
 flotilla_bytes bytes_of(std::string_view view) noexcept;

@@ -1,6 +1,7 @@
 // The database and the change feed of flotilla.h.
 #include "c/boundary.hpp"
 #include "c/handles.hpp"
+#include "c/signature.hpp"
 #include "flotilla/json.hpp"
 
 using namespace flotilla;
@@ -62,6 +63,10 @@ void tell(flotilla_feed_fn handler, void* context, const News& news) {
 int flotilla_open(const flotilla_options* options, flotilla_db** db) {
   return guarded([&] {
     require(options, db);
+    const auto& all = options->commands.all();
+    for (const std::string& name : options->typed_commands) {
+      if (const auto found = all.find(name); found != all.end()) require_same_types(name, found->second);
+    }
     return give_handle(DB::open(options->options, options->commands), db);
   });
 }

@@ -1,11 +1,13 @@
 // What the opaque types of flotilla.h contain.
 #pragma once
 
+#include <atomic>
 #include <list>
 #include <map>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "flotilla/db.hpp"
 #include "flotilla/flotilla.h"
@@ -13,10 +15,12 @@
 struct flotilla_options {
   flotilla::Options options;
   flotilla::Commands commands;
+  std::vector<std::string> typed_commands;
 };
 
 struct flotilla_db {
   flotilla::DB db;
+  std::atomic<bool> serves_http = false;
 };
 
 struct flotilla_subscription {

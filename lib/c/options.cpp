@@ -3,9 +3,11 @@
 
 #include "c/boundary.hpp"
 #include "c/handles.hpp"
+#include "c/signature.hpp"
 #include "flotilla/model/consumers.hpp"
 #include "flotilla/model/import.hpp"
 #include "flotilla/model/tokens.hpp"
+#include "flotilla/sql.hpp"
 #include "flotilla/standard.hpp"
 
 using namespace flotilla;
@@ -29,6 +31,25 @@ Result<Bytes> run_function(flotilla_command_fn run, void* context, std::uint32_t
   if (code == FLOTILLA_EXCEPTION) throw std::runtime_error(message_for(code));
   if (code != FLOTILLA_OK) return fail(static_cast<Errc>(code), message_for(code));
   return std::move(txn.result);
+}
+
+CommandFn command_of(flotilla_command_fn run, void* context, std::uint32_t flags) {
+  if (flags > (FLOTILLA_REMOVING | FLOTILLA_EXPLICIT_OUTCOME))
+    throw std::invalid_argument("this version of the library does not know these flags");
+  return [run, context, flags](WriteTxn& write, const Args& args) {
+    flotilla_txn txn(&write);
+    return run_function(run, context, flags, txn, args);
+  };
+}
+
+detail::QueryFn query_of(flotilla_query_fn run, void* context, std::uint32_t flags) {
+  if (flags != 0 && flags != FLOTILLA_EXPLICIT_OUTCOME)
+    throw std::invalid_argument("the only flag of a query is FLOTILLA_EXPLICIT_OUTCOME");
+  return [run, context, flags](const ReadTxn& read, const Args& args) {
+    flotilla_txn txn(&read);
+    txn.is_query = true;
+    return run_function(run, context, flags, txn, args);
+  };
 }
 
 }  // namespace
@@ -65,12 +86,7 @@ int flotilla_options_add_command(flotilla_options* options, const char* name, ui
                                  flotilla_command_fn run, void* context) {
   return guarded([&] {
     require(options, name, run);
-    if (flags > (FLOTILLA_REMOVING | FLOTILLA_EXPLICIT_OUTCOME))
-      throw std::invalid_argument("this version of the library does not know these flags");
-    const CommandFn command = [run, context, flags](WriteTxn& write, const Args& args) {
-      flotilla_txn txn(&write);
-      return run_function(run, context, flags, txn, args);
-    };
+    const CommandFn command = command_of(run, context, flags);
     if ((flags & FLOTILLA_REMOVING) != 0) {
       options->commands.add_removing(name, version, command);
     } else {
@@ -92,13 +108,7 @@ int flotilla_options_add_query(flotilla_options* options, const char* name, uint
                                void* context) {
   return guarded([&] {
     require(options, name, run);
-    if (flags != 0 && flags != FLOTILLA_EXPLICIT_OUTCOME)
-      throw std::invalid_argument("the only flag of a query is FLOTILLA_EXPLICIT_OUTCOME");
-    options->commands.add_query(name, [run, context, flags](const ReadTxn& read, const Args& args) {
-      flotilla_txn txn(&read);
-      txn.is_query = true;
-      return run_function(run, context, flags, txn, args);
-    });
+    options->commands.add_query(name, query_of(run, context, flags));
   });
 }
 
@@ -113,5 +123,34 @@ int flotilla_options_add_consumers(flotilla_options* options) {
   return guarded([&] {
     require(options);
     options->commands.add(model::consumers);
+  });
+}
+
+int flotilla_options_add_sql(flotilla_options* options) {
+  return guarded([&] {
+    require(options);
+    options->commands.add(model::sql);
+  });
+}
+
+int flotilla_options_add_typed_command(flotilla_options* options, const char* name, uint32_t version, uint32_t flags,
+                                       const char* const* parameters, size_t count, const char* result,
+                                       flotilla_command_fn run, void* context) {
+  return guarded([&] {
+    require(options, name, run);
+    const Signature signature(parameters, count, result);
+    const CommandFn command = signature.around(command_of(run, context, flags));
+    options->typed_commands.emplace_back(name);
+    options->commands.insert(name, version, {command, (flags & FLOTILLA_REMOVING) != 0, signature.types()});
+  });
+}
+
+int flotilla_options_add_typed_query(flotilla_options* options, const char* name, uint32_t flags,
+                                     const char* const* parameters, size_t count, const char* result,
+                                     flotilla_query_fn run, void* context) {
+  return guarded([&] {
+    require(options, name, run);
+    const Signature signature(parameters, count, result);
+    options->commands.add_query(name, signature.around(query_of(run, context, flags)), signature.types());
   });
 }

@@ -211,6 +211,28 @@ int flotilla_options_add_query(flotilla_options* options, const char* name, uint
 int flotilla_options_add_tokens(flotilla_options* options);
 /// Allows durable consumers (model/consumers.hpp), which `flotilla consumer` creates. All members must call it.
 int flotilla_options_add_consumers(flotilla_options* options);
+/// Lets clients run read-only SQL (sql.hpp) on this member.
+int flotilla_options_add_sql(flotilla_options* options);
+
+// --- Typed commands and queries
+//
+// Clients call them with JSON, and the OpenAPI document describes them. A type is a text such as "i64" or "list(text)", and
+// docs/c.md lists them. It may begin with a name for error messages, as in "count:i64". Within the program, each argument and
+// the result is one MessagePack value. That also holds for flotilla_command(), flotilla_query() and flotilla_txn_schedule().
+
+/// Registers a command with `count` parameters. `result` is null if it has none. With arguments of other types, a call fails
+/// with FLOTILLA_INVALID_ARGUMENT, and `run` is not called. flotilla_open() fails unless all versions have the same types.
+int flotilla_options_add_typed_command(flotilla_options* options, const char* name, uint32_t version, uint32_t flags,
+                                       const char* const* parameters, size_t count, const char* result,
+                                       flotilla_command_fn run, void* context);
+/// Does the same for a query.
+int flotilla_options_add_typed_query(flotilla_options* options, const char* name, uint32_t flags,
+                                     const char* const* parameters, size_t count, const char* result,
+                                     flotilla_query_fn run, void* context);
+/// Convert between the JSON of docs/values.md and MessagePack. Commands may call them. They return FLOTILLA_INVALID_ARGUMENT
+/// if the value is not of the type.
+int flotilla_value_from_json(const char* type, flotilla_bytes json, flotilla_buffer* value);
+int flotilla_value_to_json(const char* type, flotilla_bytes value, flotilla_buffer* json);
 
 // --- The database
 
@@ -232,6 +254,10 @@ void flotilla_free(flotilla_db* db);
 int flotilla_wait_ready(flotilla_db* db, uint32_t voters, int64_t timeout_ms);
 /// Gives the status of the member as JSON, with the fields of status.hpp.
 int flotilla_status(flotilla_db* db, flotilla_buffer* json);
+/// Serves HTTP on the port of the member, until it is closed. `options` is null, or has names and values in turns, and then a
+/// null pointer. The names are "token", "hosts", "origins", "body_bytes_max", "listings_max" and "heartbeat", which http.hpp
+/// explains. Commas separate the items of a list. Without a token, programs on the same machine have all rights.
+int flotilla_serve_http(flotilla_db* db, const char* const* options);
 
 /// Runs a command on every member, and waits until it is durable on a majority and applied here. With a `request_id`, it
 /// takes effect at most once, however often the call is repeated. `request_id` and `result` may be null.

@@ -50,6 +50,13 @@ static int look_up(void* context, flotilla_txn* txn, const flotilla_bytes* args,
   return code == FLOTILLA_OK ? flotilla_txn_set_result(txn, value) : code;
 }
 
+/// A typed command, whose result has a narrower type than its parameter.
+static int narrow(void* runs, flotilla_txn* txn, const flotilla_bytes* args, size_t count) {
+  CHECK(count == 1);
+  ++*(int*)runs;
+  return flotilla_txn_set_result(txn, args[0]);
+}
+
 static int runs;
 static flotilla_db* db;
 static sem_t happened;
@@ -87,6 +94,14 @@ static void a_database_opens_only_with_valid_options(const char* directory) {
   CHECK(flotilla_options_add_query(options, "look_up", FLOTILLA_REMOVING, look_up, NULL) == FLOTILLA_INVALID_ARGUMENT);
   OK(flotilla_options_add_query(options, "look_up", 0, look_up, NULL));
   OK(flotilla_options_add_tokens(options));
+  OK(flotilla_options_add_sql(options));
+  const char* types[] = {"count:i16", "int", "named(i8)", "named(a:i8,a:i8)", "outer0", NULL};
+  for (int i = 0; i < 6; ++i) {
+    CHECK(flotilla_options_add_typed_command(options, "narrow", 1, 0, types + i, 1, "u8", narrow, &runs) ==
+          (i == 0 ? FLOTILLA_OK : FLOTILLA_INVALID_ARGUMENT));
+  }
+  OK(flotilla_options_set(options, "listen", "127.0.0.1:0"));
+  OK(flotilla_options_set(options, "bootstrap", "true"));
   OK(flotilla_open(options, &db));
   flotilla_options_free(options);
   CHECK(sem_trywait(&happened) == 0);
@@ -161,6 +176,41 @@ static void a_query_gives_its_result_or_its_error_and_cannot_stop_the_member(voi
   sem_wait(&happened);
 }
 
+static int call_narrow(const char* type, const char* json, flotilla_buffer* result) {
+  flotilla_buffer value;
+  OK(flotilla_value_from_json(type, flotilla_text(json), &value));
+  const flotilla_bytes argument = {value.data, value.size};
+  const int code = flotilla_command(db, "narrow", &argument, 1, NULL, 60000, result);
+  flotilla_buffer_free(&value);
+  return code;
+}
+
+static void a_typed_command_takes_and_returns_only_its_types(void) {
+  flotilla_buffer result, json;
+  runs = 0;
+  CHECK(call_narrow("text", "\"7\"", NULL) == FLOTILLA_INVALID_ARGUMENT && strstr(flotilla_message(), "count"));
+  CHECK(call_narrow("i64", "40000", NULL) == FLOTILLA_INVALID_ARGUMENT);
+  CHECK(flotilla_command(db, "narrow", NULL, 0, NULL, 60000, NULL) == FLOTILLA_INVALID_ARGUMENT && runs == 0);
+  CHECK(call_narrow("i16", "256", NULL) == FLOTILLA_COMMAND_FAILED);
+  OK(call_narrow("i16", "255", &result));
+  const flotilla_bytes value = {result.data, result.size};
+  OK(flotilla_value_to_json("u8", value, &json));
+  CHECK(strcmp(json.data, "255") == 0);
+  flotilla_buffer_free(&json);
+  flotilla_buffer_free(&result);
+  CHECK(flotilla_value_from_json("u8", flotilla_text(""), &result) == FLOTILLA_INVALID_ARGUMENT);
+}
+
+static void http_is_served_once_and_never_without_the_token_that_was_meant(void) {
+  const char* options[] = {"hosts", "a.example,b.example", "token", NULL, NULL};
+  CHECK(flotilla_serve_http(db, options) == FLOTILLA_INVALID_ARGUMENT);
+  options[3] = "";
+  CHECK(flotilla_serve_http(db, options) == FLOTILLA_INVALID_ARGUMENT);
+  options[3] = "secret";
+  OK(flotilla_serve_http(db, options));
+  CHECK(flotilla_serve_http(db, NULL) == FLOTILLA_INVALID_ARGUMENT && strstr(flotilla_message(), "already serves"));
+}
+
 static void absurd_sizes_are_errors(void) {
   const flotilla_bytes endless = {"a", (size_t)-1}, small = {"a", 1};
   CHECK(flotilla_command(db, "store", &endless, 1, NULL, 0, NULL) == FLOTILLA_INVALID_ARGUMENT);
@@ -208,6 +258,8 @@ int main(int count, char** words) {
   a_subscriber_and_a_completion_hear_of_a_command();
   a_command_does_not_get_the_message_of_an_error_that_it_handled();
   a_query_gives_its_result_or_its_error_and_cannot_stop_the_member();
+  a_typed_command_takes_and_returns_only_its_types();
+  http_is_served_once_and_never_without_the_token_that_was_meant();
   absurd_sizes_are_errors();
   null_pointers_are_errors();
   a_read_transaction_outlives_its_database();

@@ -116,7 +116,9 @@ Result<void> Queries::admit(const ReadTxn& txn, std::string_view name, const det
   if (auto allowed = caller.check(txn, {model::Permission::Kind::query, name}); !allowed) return allowed;
   if (db_.declarations().queries.contains(name) || built_in_query(name) != nullptr || offered_->has(name)) return {};
   if (name == sql_query)
-    return fail(Errc::unknown_command, "the program of this member offers no SQL. Pass model::sql to Commands::add()");
+    return fail(Errc::unknown_command,
+                "the program of this member offers no SQL. Pass model::sql to Commands::add(). In C, call "
+                "flotilla_options_add_sql(), and in Python, use Commands(sql=True)");
   return fail(Errc::unknown_command, fmt::format("the program of this member has no query {}", in_quotes(name)));
 }
 
