@@ -15,7 +15,7 @@ touch debian/control
 meson install -C "$build" --destdir "$work/installed" --no-rebuild --strip --quiet
 mv "installed$(pkg-config --variable=prefix "$(find installed -name flotilla.pc)")" $tree/usr
 find $tree -name '*.pc' -exec sed -i 's|^prefix=.*|prefix=/usr|' {} +
-install -D -m 644 -t $tree/usr/lib/python3/dist-packages/flotilla "$source"/lib/python/flotilla/{*.py,py.typed}
+install -D -m 644 -t $tree/usr/lib/python3/dist-packages/flotilla "$source"/lib/python/flotilla/{*.py,*.pyi,py.typed}
 find $tree/usr/lib -type f -name '*.so.*' -exec chmod 644 {} +
 install -D -m 644 "$source/LICENSE" $tree/usr/share/doc/flotilla/copyright
 gzip -9n <"$source/CHANGELOG.md" >$tree/usr/share/doc/flotilla/NEWS.gz

@@ -15,9 +15,10 @@ flotilla_shared = shared_library('flotilla', link_whole: flotilla_parts, depende
 flotilla_c_shared = shared_library('flotilla-c', link_whole: flotilla_c_lib, link_with: flotilla_shared,
   link_args: '-Wl,--version-script=' + meson.current_source_dir() / 'c.map', link_depends: 'c.map',
   soversion: '1', install: true, install_rpath: '$ORIGIN')
-# For the wheel (lib/python/bundle.py): the C interface and what it calls, in one file. It leaves out the servers, Lua and SQL.
-flotilla_python_shared = shared_library('flotilla-python', link_whole: flotilla_c_lib, link_with: [standard_lib, rows_lib],
-  dependencies: db_dep, link_args: '-Wl,--version-script=' + meson.current_source_dir() / 'c.map', link_depends: 'c.map',
+# For the wheel (lib/python/bundle.py): the C interface and what it calls, in one file. It leaves out the Redis server and Lua.
+flotilla_python_shared = shared_library('flotilla-python', link_whole: flotilla_c_lib,
+  link_with: [http_lib, sql_lib, standard_lib, rows_lib], dependencies: db_dep,
+  link_args: '-Wl,--version-script=' + meson.current_source_dir() / 'c.map', link_depends: 'c.map',
   build_rpath: '$ORIGIN', build_by_default: false)
 installed_targets = [flotilla_lib, flotilla_c_lib, flotilla_testing_lib, flotilla_shared, flotilla_c_shared, flotilla_program]
 

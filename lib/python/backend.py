@@ -25,7 +25,7 @@ def read_version() -> str:
 project = tomllib.loads((here / "pyproject.toml").read_text("utf-8"))["project"]
 version = read_version()
 name = f"{project['name'].replace('-', '_')}-{version}"
-sources = [*sorted(here.glob("flotilla/*.py")), here / "flotilla/py.typed"]
+sources = [*sorted(here.glob("flotilla/*.py")), *sorted(here.glob("flotilla/*.pyi")), here / "flotilla/py.typed"]
 metadata = f"""Metadata-Version: 2.2
 Name: {project['name']}
 Version: {version}

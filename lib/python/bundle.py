@@ -19,7 +19,7 @@ LIBRARY = "packaging/libflotilla-python.so"
 FROM_THE_SYSTEM = re.compile(r"ld-|lib(c|m|dl|rt|pthread|gcc_s|stdc\+\+|ssl|crypto)\.")
 # The mark in the symbols of each bundled library, and what replaces it in the wheel. One letter is raised by 1 and
 # the next is lowered by 33. That keeps the GNU hash of each symbol (h * 33 + c), so the hash tables stay valid.
-PRIVATE_MARKS = {b"mdb_": b"nCb_", b"XXH": b"Y7H", b"3fmt": b"3gLt"}
+PRIVATE_MARKS = {b"mdb_": b"nCb_", b"XXH": b"Y7H", b"3fmt": b"3gLt", b"sqlite3": b"tPlite3"}
 
 
 def output_of(*command: str | Path) -> str:
@@ -58,9 +58,9 @@ def isolated(library: Path, bundled: list[str]) -> bytes:
         sys.exit(f"{library} cannot be bundled, because it has no GNU hash table. Link it with -Wl,--hash-style=gnu.")
     size, start = (int(number, 16) for number in table.groups())
     content = library.read_bytes()
-    names = content[start:start + size]
-    for old, new in (PRIVATE_MARKS | {name.encode(): private_name(name).encode() for name in bundled}).items():
-        names = names.replace(old, new)
+    # One pass replaces all, because the name of a library may contain a mark.
+    private = PRIVATE_MARKS | {name.encode(): private_name(name).encode() for name in bundled}
+    names = re.sub(b"|".join(map(re.escape, private)), lambda old: private[old[0]], content[start:start + size])
     return content[:start] + names + content[start + size:]
 
 
@@ -84,8 +84,7 @@ def build_wheel(wheel_directory: str, config_settings: object = None, metadata_d
     if not shutil.which("meson"):
         sys.exit(f"Flotilla's library is built with Meson, which is not on the PATH. {advice}")
     with tempfile.TemporaryDirectory() as build:
-        setup = ["meson", "setup", build, str(backend.root), "-Dunity=on", "-Dunity_size=8", "-Dlua=disabled",
-                 "-Dsqlite=disabled"]
+        setup = ["meson", "setup", build, str(backend.root), "-Dunity=on", "-Dunity_size=8", "-Dlua=disabled"]
         for command in [setup, ["meson", "compile", "-C", build, "flotilla-python"]]:
             if subprocess.call(command, env=outside_of_pip()) != 0:
                 sys.exit(f"Meson could not build Flotilla's library. {advice}")

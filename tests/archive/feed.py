@@ -1,6 +1,6 @@
 """Learns digests and data from running members, without their journals. src/net/PROTOCOL.md explains the bytes.
 
-Members in Python serve no HTTP, and the package shows no digests, so this speaks the protocol of `Client`.
+Not all members serve HTTP, and the Python package shows no digests, so this speaks the protocol of `Client`.
 """
 import contextlib
 import io

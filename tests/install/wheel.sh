@@ -29,9 +29,20 @@ import flotilla.remote
 assert importlib.resources.files(flotilla).joinpath("py.typed").is_file()
 assert importlib.metadata.version("flotilla-db") == flotilla.__version__
 with open("/proc/self/maps") as maps:
-    loaded = set(re.findall(r"/.*/(?:lib|flo)(?:flotilla|fmt|lmdb|lua|xxhash).*", maps.read()))
+    loaded = set(re.findall(r"/.*/(?:lib|flo)(?:flotilla|fmt|lmdb|lua|sqlite|xxhash).*", maps.read()))
 assert loaded and all(path.startswith(sys.prefix) for path in loaded), loaded
 PYTHON
+
+# The manual's examples have the right types, and run. Those of the remote clients need the auction, and run in its tests.
+blocks() { awk '/^```/ { is_code = /python/; next } is_code'; }
+sed '/^## Remote clients/,$d' "$source/docs/python.md" | blocks >members.py
+sed -n '/^## Remote clients/,$p' "$source/docs/python.md" | blocks >clients.py
+grep -q serve_http members.py
+mypy --strict --python-executable venv/bin/python members.py clients.py
+venv/bin/python members.py
+installed=$(echo venv/lib/*/site-packages)
+mapfile -t stubbed < <(basename -s .pyi "$installed"/flotilla/_[a-z]*.pyi | sed 's/^/flotilla./')
+PYTHONPATH=$installed stubtest "${stubbed[@]}"
 
 # The process may have loaded other builds of the bundled libraries. These have the same names, and each function aborts.
 mkdir others
@@ -44,5 +55,7 @@ for bundled in venv/lib/*/site-packages/flotilla/libraries/*.so.*; do
     program="import ctypes, runpy, sys; ctypes.CDLL('others/$name', ctypes.$mode); runpy.run_path(sys.argv.pop(), run_name='__main__')"
     [ "$(venv/bin/python -c "$program" "$source/tests/install/hello.py")" = "hello, visit number $((++run))" ]
   done
+  (cd "$(mktemp -d -p .)" && ../venv/bin/python -c "import ctypes; ctypes.CDLL('../others/$name', ctypes.RTLD_GLOBAL)
+$(cat ../members.py)")
 done
 echo "wheel: ok"

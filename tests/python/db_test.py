@@ -164,4 +164,4 @@ class DbTest(Case):
         page = Path(__file__).parents[2] / "docs/python.md"
         blocks = re.findall(r"```python\n(.*?)```", page.read_text().split("## Remote clients")[0], re.DOTALL)
         self.assertTrue(blocks)
-        subprocess.run([sys.executable, "-c", "".join(blocks)], cwd=self.folder, timeout=PATIENCE, check=True)
+        subprocess.run([sys.executable, "-W", "error", "-c", "".join(blocks)], cwd=self.folder, timeout=PATIENCE, check=True)

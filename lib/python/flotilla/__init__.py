@@ -4,7 +4,8 @@
         db.command("put", "accounts", "alice", "90")
         print(db.get("accounts", "alice"))
 
-Keys, values, arguments and results are bytes. A str is accepted in their place, and is encoded as UTF-8.
+Keys, values, arguments and results are bytes. A str is accepted in their place, and is encoded as UTF-8. Commands and
+queries that are registered with typed=True have the types of their annotations instead.
 
 flotilla.remote and flotilla.aio are clients for members in other processes. They work without the native library.
 """

@@ -1,4 +1,5 @@
 """The declarations of flotilla.h, and conversions between its types and Python's."""
+import collections
 import ctypes
 import datetime
 import inspect
@@ -82,7 +83,7 @@ FUNCTIONS = {
     "subscribe": [c_int, Handle, c_char_p, Bytes, c_char_p, FeedFn, c_void_p, NewHandle],
     "subscription_free": [None, Handle],
 }
-# A library of version 1.0 lacks these, and still serves the programs that do not call them.
+# An older library lacks some of these, and still serves the programs that do not call them.
 NEWER_FUNCTIONS = {
     "txn_caller": [c_int, Handle, BytesAt],
     "options_add_query": [c_int, Handle, c_char_p, c_uint32, CommandFn, c_void_p],
@@ -90,6 +91,14 @@ NEWER_FUNCTIONS = {
     "options_add_consumers": [c_int, Handle],
     "query": [c_int, Handle, c_char_p, BytesAt, c_size_t, c_int, c_int64, BytesAt],
     "query_async": [c_int, Handle, c_char_p, BytesAt, c_size_t, c_int, c_int64, DoneFn, c_void_p],
+    "options_add_sql": [c_int, Handle],
+    "options_add_typed_command": [c_int, Handle, c_char_p, c_uint32, c_uint32, POINTER(c_char_p), c_size_t, c_char_p,
+                                  CommandFn, c_void_p],
+    "options_add_typed_query": [c_int, Handle, c_char_p, c_uint32, POINTER(c_char_p), c_size_t, c_char_p, CommandFn,
+                                c_void_p],
+    "value_from_json": [c_int, c_char_p, Bytes, BytesAt],
+    "value_to_json": [c_int, c_char_p, Bytes, BytesAt],
+    "serve_http": [c_int, Handle, POINTER(c_char_p)],
 }
 
 
@@ -106,8 +115,8 @@ def load():
                           "libflotilla-c.so.1") from None
     for name, (result, *parameters) in (FUNCTIONS | NEWER_FUNCTIONS).items():
         if name in NEWER_FUNCTIONS and not hasattr(loaded, "flotilla_" + name):
-            setattr(loaded, "flotilla_" + name, lambda *_: loaded.flotilla_fail(
-                VERSION_UNSUPPORTED, b"queries, tokens and callers need version 1.1 of Flotilla's library. Update it"))
+            setattr(loaded, "flotilla_" + name, lambda *_, name=name: loaded.flotilla_fail(
+                VERSION_UNSUPPORTED, f"this version of Flotilla's library lacks flotilla_{name}(). Update it".encode()))
             continue
         function = getattr(loaded, "flotilla_" + name)
         function.restype, function.argtypes = result, parameters
@@ -118,6 +127,8 @@ library = load()
 
 # The context of a callback is a key of this dictionary, so the library never holds the address of a Python object.
 contexts = {}
+# The context of a command. It has the signatures of all commands, for the timers that it starts.
+Command = collections.namedtuple("Command", ["function", "signatures"])
 _numbers = itertools.count(1)
 
 
@@ -171,6 +182,7 @@ def place(exception, function):
     for frame, line in reversed(list(traceback.walk_tb(exception.__traceback__))):
         if frame.f_globals.get("__package__") != __package__:
             return f"{frame.f_code.co_filename}:{line}"
+    function = function.function if isinstance(function, Command) else function
     code = getattr(function, "__code__", None)
     return f"{code.co_filename}:{code.co_firstlineno}" if code else repr(function)
 

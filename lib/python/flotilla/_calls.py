@@ -1,7 +1,10 @@
 """The functions of both remote clients. flotilla.remote runs them to their end, and flotilla.aio awaits them."""
+import datetime
+import math
 import secrets
 import time
 import uuid
+from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from . import _json
@@ -14,6 +17,15 @@ from ._tables import Row, Selection, Tables
 
 Consistency = Literal["linearizable", "local"] | int
 Text = str | bytes | bytearray | memoryview
+
+
+@dataclass(frozen=True)
+class SignIn:
+    """The token of an end user. With it, commands and queries see `caller`."""
+
+    token: str = field(repr=False)
+    caller: str
+    expires: datetime.datetime
 
 
 class Calls:
@@ -120,6 +132,36 @@ class Calls:
                 return False
             raise
         return True
+
+    async def issue_sign_in(self, user: str, lifetime: Timeout, *, issuer: str | None = None,
+                            timeout: Timeout | None = None) -> SignIn:
+        """Returns a token for a user whom you have verified. It has the rights of this client's named token.
+
+        `lifetime` is in seconds, or a timedelta. A client with all rights names that token as the `issuer`.
+        """
+        seconds = lifetime.total_seconds() if isinstance(lifetime, datetime.timedelta) else lifetime
+        body = _json.encode({"user": user, "seconds": math.ceil(seconds), **_issuer(issuer)})
+        # It needs no request id: a token whose answer is lost is known to nobody, and expires.
+        made = (await self.cluster.ask(Request("POST", "/sign-ins", {}, body), self.cluster.search(timeout))).json()
+        epoch = datetime.datetime.fromtimestamp(0, datetime.timezone.utc)
+        return SignIn(made["token"], made["caller"], epoch + datetime.timedelta(microseconds=made["expires_us"]))
+
+    async def end_sign_ins(self, user: str, *, issuer: str | None = None, timeout: Timeout | None = None) -> None:
+        """Ends all sign-ins of a user. After OutcomeUnknown, just call it again. See issue_sign_in()."""
+        request = Request("DELETE", path_of("sign-ins", user), _issuer(issuer), request_id=_new_id())
+        await self.cluster.ask(request, self.cluster.search(timeout))
+
+    async def sign_out(self, *, timeout: Timeout | None = None) -> None:
+        """Ends the sign-in that is this client's token. It also succeeds if that has already ended."""
+        try:
+            await self.cluster.ask(Request("DELETE", "/sign-in", request_id=_new_id()), self.cluster.search(timeout))
+        except Error as error:
+            if getattr(error.__cause__ or error, "status", None) != 401:
+                raise
+
+
+def _issuer(name: str | None) -> Parameters:
+    return {} if name is None else {"issuer": name}
 
 
 def _new_id() -> str:

@@ -5,7 +5,7 @@ import os
 import threading
 from ctypes import c_uint32
 
-from . import _c, _exit, _names, _queries
+from . import _c, _exit, _names, _queries, _signatures
 from ._c import library
 from ._txn import Lease, WriteTxn
 
@@ -20,62 +20,77 @@ class Commands:
     """The commands and the queries of an application.
 
     With `standard`, they include "put", "remove" and the others of standard.hpp. With `tokens`, which all members must set,
-    clients can sign in with named tokens. `consumers` does the same for durable consumers.
+    clients can sign in with named tokens. `consumers` does the same for durable consumers. With `sql`, clients can run
+    read-only SQL on this member.
     """
 
-    def __init__(self, *, standard=True, tokens=False, consumers=False):
+    def __init__(self, *, standard=True, tokens=False, consumers=False, sql=False):
         self._standard = standard
         self._tokens = tokens
         self._consumers = consumers
+        self._sql = sql
         self._added = []
         self._queries = []
 
-    def add(self, function=None, *, name=None, version=1, removing=False):
+    def add(self, function=None, *, name=None, version=1, removing=False, typed=False):
         """Registers `function(txn, *args)`, which returns bytes, a str or None. This also works as a decorator.
 
         Every member runs the function, perhaps more than once, so it may depend only on `txn` and `args`. If it raises an
         exception, its writes are rolled back. A command that is `removing` is accepted even if the database is full.
+
+        The arguments are bytes. With `typed`, they and the result have the types of the function's annotations instead.
         """
         if function is None:
-            return functools.partial(self.add, name=name, version=version, removing=removing)
-        self._admit(function, "command", "add")
+            return functools.partial(self.add, name=name, version=version, removing=removing, typed=typed)
+        signature = self._admit(function, "command", "add", typed)
         flags = _EXPLICIT_OUTCOME | (_REMOVING if removing else 0)
-        self._added.append((function, _c.text(name or function.__name__), _c.integer(c_uint32, version), flags))
+        self._added.append((function, signature, _c.text(name or function.__name__), _c.integer(c_uint32, version), flags))
         return function
 
-    def query(self, function=None, *, name=None):
+    def query(self, function=None, *, name=None, typed=False):
         """Registers `function(txn, *args)`, which only reads, and returns bytes, a str or None. This also works as a decorator.
 
-        It runs on one member, and need not be deterministic. Several threads may run it at the same time.
+        It runs on one member, and need not be deterministic. Several threads may run it at the same time. See add() for `typed`.
         """
         if function is None:
-            return functools.partial(self.query, name=name)
-        self._admit(function, "query", "query")
-        self._queries.append((function, _c.text(name or function.__name__)))
+            return functools.partial(self.query, name=name, typed=typed)
+        signature = self._admit(function, "query", "query", typed)
+        self._queries.append((function, signature, _c.text(name or function.__name__)))
         return function
 
-    def _admit(self, function, kind, method):
+    def _admit(self, function, kind, method, typed):
         if not callable(function):
             raise TypeError(f"a {kind} is a function; to give it another name, write {method}(function, name=...)")
         _c.require_plain(function)
         if any(db._commands is self for db in list(_exit.databases)):
             raise _c.Error("a database is already open with these commands, and would not know this one. It was not "
                            "added. Add all commands before you call DB()", "invalid_argument")
+        if typed:
+            return _signatures.Typed(function)
+        _signatures.warn_of_ignored_annotations(function, kind)
+        return None
 
     def _register(self, options, contexts):
+        """Returns the signatures of the commands and those of the queries, by name."""
+        by_version = sorted(self._added, key=lambda added: added[3])
+        of_commands = {name: typed or _signatures.UNTYPED for _, typed, name, *_ in by_version}
+        if self._sql:
+            _c.check(library.flotilla_options_add_sql(options))
         if self._tokens:
             _c.check(library.flotilla_options_add_tokens(options))
         if self._consumers:
             _c.check(library.flotilla_options_add_consumers(options))
-        for function, name in self._queries:
-            contexts.append(_c.new_context(function))
-            _queries.register(options, name, contexts[-1])
+        for function, typed, name in self._queries:
+            contexts.append(_c.new_context(typed.run if typed else function))
+            _queries.register(options, name, typed, contexts[-1])
         if self._standard:
             _c.check(library.flotilla_options_add_standard_commands(options))
-        for function, *details in self._added:
+        for function, typed, *details in self._added:
             _names.warn_of_undefined(function)
-            contexts.append(_c.new_context(function))
-            _c.check(library.flotilla_options_add_command(options, *details, _run, contexts[-1]))
+            contexts.append(_c.new_context(_c.Command(typed.run if typed else function, of_commands)))
+            add = library.flotilla_options_add_typed_command if typed else library.flotilla_options_add_command
+            _c.check(add(options, *details, *(typed.declaration() if typed else ()), _run, contexts[-1]))
+        return of_commands, {name: typed for _, typed, name in self._queries if typed}
 
 
 @_c.CommandFn
@@ -84,8 +99,9 @@ def _run(context, handle, args, count):
         lease = Lease(handle)
         try:
             threads_in_commands.add(threading.get_ident())
+            function, signatures = _c.contexts[context]
             # Settings such as the precision of decimal must come neither from the caller nor from an earlier command.
-            result = contextvars.Context().run(_c.contexts[context], WriteTxn(lease), *[args[i].copy() for i in range(count)])
+            result = contextvars.Context().run(function, WriteTxn(lease, signatures), *[args[i].copy() for i in range(count)])
         finally:
             threads_in_commands.discard(threading.get_ident())
             lease.end()

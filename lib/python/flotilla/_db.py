@@ -8,11 +8,12 @@ import threading
 import traceback
 from collections.abc import Iterator
 from concurrent.futures import Future
-from ctypes import c_uint32
+from ctypes import c_char_p, c_uint32
 
 from . import _c, _exit, _feed, _queries
 from ._c import Error, library
 from ._commands import Commands, threads_in_commands
+from ._signatures import UNTYPED
 from ._txn import ReadLease, ReadTxn
 
 
@@ -70,7 +71,7 @@ class DB(_c.Uncopyable):
         try:
             for name, value in values.items():
                 _c.check(library.flotilla_options_set(options, _c.text(name), _c.text(_option_text(name, value))))
-            commands._register(options, self._contexts)
+            self._command_signatures, self._query_signatures = commands._register(options, self._contexts)
             _c.check(library.flotilla_open(options, self._handle))
         finally:
             library.flotilla_options_free(options)
@@ -81,11 +82,12 @@ class DB(_c.Uncopyable):
         After an Error with the code "outcome_unknown", it may still take effect. With a `request_id`, it takes effect at
         most once, however often the call is repeated.
         """
-        return _c.output(_c.Bytes, library.flotilla_command, *self._call(name, args, request_id, timeout)).take()
+        call, decode = self._call(self._command_signatures, name, args, request_id, timeout)
+        return decode(_c.output(_c.Bytes, library.flotilla_command, *call).take())
 
     def submit(self, name, *args, request_id="", timeout=None):
         """Runs a command without waiting, and returns a concurrent.futures.Future, whose callbacks must not block."""
-        return _start(library.flotilla_command_async, self._call(name, args, request_id, timeout))
+        return _start(library.flotilla_command_async, *self._call(self._command_signatures, name, args, request_id, timeout))
 
     async def async_command(self, name, *args, request_id="", timeout=None):
         """Does what command() does, without blocking the event loop. If it is cancelled, the command may still take effect."""
@@ -93,21 +95,24 @@ class DB(_c.Uncopyable):
 
     def query(self, name, *args, linearizable=False, timeout=None):
         """Runs a query on this thread, and returns its result. It sees what read() would."""
-        return _queries.run(self._query_call(name, args, linearizable, timeout))
+        call, decode = self._query_call(name, args, linearizable, timeout)
+        return decode(_queries.run(call))
 
     async def async_query(self, name, *args, linearizable=False, timeout=None):
         """Runs a query on a thread of the database, without blocking the event loop."""
-        return await _outcome(_start(library.flotilla_query_async, self._query_call(name, args, linearizable, timeout)))
+        return await _outcome(_start(library.flotilla_query_async, *self._query_call(name, args, linearizable, timeout)))
 
     def _query_call(self, name, args, linearizable, timeout):
-        *call, _, milliseconds = self._call(name, args, None, timeout)
-        return *call, bool(linearizable), milliseconds
+        (*call, _, milliseconds), decode = self._call(self._query_signatures, name, args, None, timeout)
+        return (*call, bool(linearizable), milliseconds), decode
 
-    def _call(self, name, args, request_id, timeout):
+    def _call(self, signatures, name, args, request_id, timeout):
         if threading.get_ident() in threads_in_commands:
             raise Error("a command must not call into a database. Use its transaction, or call the other command's function",
                         "would_deadlock")
-        return self._handle, _c.text(name), *_c.views(args), _c.text("" if request_id is None else request_id), _c.milliseconds(timeout)
+        signature = signatures.get(name := _c.text(name), UNTYPED)
+        request_id = _c.text("" if request_id is None else request_id)
+        return (self._handle, name, *_c.views(signature.arguments(args)), request_id, _c.milliseconds(timeout)), signature.result
 
     def read(self, *, linearizable=False, timeout=None):
         """Opens a ReadTxn. It sees what this member has applied or, if `linearizable`, what has succeeded on any member."""
@@ -136,6 +141,18 @@ class DB(_c.Uncopyable):
             del _c.contexts[context]
             raise
         return _feed.Subscription(self._subscriptions, context)
+
+    def serve_http(self, *, token=None, hosts=(), origins=(), **limits):
+        """Serves HTTP on the port of this member until it is closed, for flotilla.remote, curl and browsers. It does not block.
+
+        `token` has all rights. Without one, programs on this machine have them. `hosts` are the member's DNS names, and
+        `origins` the web origins that may call it. `limits` are body_bytes_max, listings_max and heartbeat of http.hpp.
+        """
+        options = {name: one if isinstance(one, str) else list(one) for name, one in [("hosts", hosts), ("origins", origins)]}
+        if token is not None:
+            options["token"] = _c.text(token).rstrip()  # a token from a file ends with a line break
+        texts = [_c.text(text) for name, value in (options | limits).items() for text in (name, _option_text(name, value))]
+        _c.check(library.flotilla_serve_http(self._handle, (c_char_p * (len(texts) + 1))(*texts)))
 
     def wait_ready(self, voters=1, *, timeout=None):
         """Waits until commands can succeed and the cluster has so many voters, by default for at most 30 s."""
@@ -177,11 +194,11 @@ def _option_text(name, value):
     return ",".join(value) if isinstance(value, (list, tuple)) else os.fsencode(value)
 
 
-def _start(function, call):
+def _start(function, call, decode):
     future = Future()
     future.set_running_or_notify_cancel()  # a call cannot be taken back
     with _exit.delayed():
-        context = _c.new_context(future)
+        context = _c.new_context((future, decode))
         if code := function(*call, _complete, context):
             del _c.contexts[context]
             _c.check(code)
@@ -196,8 +213,12 @@ def _outcome(future):
 
 @_c.DoneFn
 def _complete(context, code, result):
-    future = _c.contexts.pop(context)
-    if code == _c.OK:
-        future.set_result(result.copy())
+    future, decode = _c.contexts.pop(context)
+    if code != _c.OK:
+        return future.set_exception(_c.error(code, result.copy()))
+    try:
+        value = decode(result.copy())
+    except Exception as error:
+        future.set_exception(error)
     else:
-        future.set_exception(_c.error(code, result.copy()))
+        future.set_result(value)

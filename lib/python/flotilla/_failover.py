@@ -11,7 +11,7 @@ from typing import Any
 
 from . import _json
 from ._errors import Denied, Error, OutcomeUnknown, Unavailable
-from ._http import Request, Response, header_value
+from ._http import OnlyRedis, Request, Response, header_value
 from ._member import Exchange, Member, Silent
 from ._network import Network, parse_address
 
@@ -173,7 +173,11 @@ class Cluster:
         with contextlib.ExitStack() as closing:
             exchange = closing.enter_context(contextlib.closing(Exchange(member, link, search.deadline, patience)))
             had_doubt, search.may_have_run = search.may_have_run, True
-            await exchange.begin(request, self._token)
+            try:
+                await exchange.begin(request, self._token)
+            except OnlyRedis:
+                search.may_have_run = had_doubt
+                raise
             response = exchange.response
             if response.status == 200 and "watch" in request.parameters:
                 closing.pop_all()

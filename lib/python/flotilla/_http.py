@@ -47,6 +47,10 @@ class Request:
         return f"{self.method} {self.path}{query} HTTP/1.1\r\n{lines}\r\n".encode() + self.body
 
 
+class OnlyRedis(ConnectionError):
+    """A Redis server has refused the request, so nothing has run."""
+
+
 class Response:
     """Reads one answer. One that is cut short or malformed raises a ConnectionError."""
 
@@ -61,7 +65,9 @@ class Response:
 
     async def read_head(self) -> None:
         while self.status < 200:
-            self.status = _number(rb"HTTP/1\.[01] (\d{3})(?: .*)?", await self._line(), 10)
+            if re.match(rb"-[A-Z]+ ", line := await self._line()):
+                raise OnlyRedis("it serves Redis, but not HTTP. Run it with --http, or call serve_http()")
+            self.status = _number(rb"HTTP/1\.[01] (\d{3})(?: .*)?", line, 10)
             self.headers = await self._fields()
         self._is_chunked = self.headers.get("transfer-encoding", "").lower() == "chunked"
         if not self._is_chunked and self.status not in (204, 304):

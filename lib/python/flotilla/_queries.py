@@ -8,14 +8,16 @@ from typing import Any
 from . import _c, _exit
 from ._c import library
 from ._errors import Error
+from ._signatures import Typed
 from ._txn import Lease, ReadTxn
 
 _EXPLICIT_OUTCOME = 2
 _this_thread = threading.local()  # `interrupts` is set during run()
 
 
-def register(options: object, name: bytes, context: int) -> None:
-    _c.check(library.flotilla_options_add_query(options, name, _EXPLICIT_OUTCOME, _callback, context))
+def register(options: object, name: bytes, typed: Typed | None, context: int) -> None:
+    add = library.flotilla_options_add_typed_query if typed else library.flotilla_options_add_query
+    _c.check(add(options, name, _EXPLICIT_OUTCOME, *(typed.declaration() if typed else ()), _callback, context))
 
 
 def run(call: tuple[object, ...]) -> bytes:

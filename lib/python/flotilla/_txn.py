@@ -6,6 +6,7 @@ from datetime import datetime, timedelta, timezone
 
 from . import _c
 from ._c import Error, library
+from ._signatures import UNTYPED
 
 EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 MICROSECOND = timedelta(microseconds=1)
@@ -203,6 +204,10 @@ class ReadTxn(Txn):
 class WriteTxn(Txn):
     """The transaction of a command. It ends when the command returns."""
 
+    def __init__(self, lease, signatures):
+        super().__init__(lease)
+        self._signatures = signatures
+
     def time(self):
         """Returns the datetime at which the leader accepted the command. It is the same on all members."""
         return EPOCH + self._output(c_int64, library.flotilla_txn_time).value * MICROSECOND
@@ -221,6 +226,7 @@ class WriteTxn(Txn):
         if not isinstance(time, datetime) or time.utcoffset() is None:
             raise TypeError("a timer needs a datetime with a time zone, such as txn.time() + timedelta(seconds=5)")
         time_us = (time - EPOCH) // MICROSECOND
+        args = self._signatures.get(_c.text(command), UNTYPED).timer_arguments(args)
         return self._output(_c.Bytes, library.flotilla_txn_schedule, time_us, _c.text(command), *_c.views(args)).take()
 
     def cancel(self, timer):

@@ -14,14 +14,15 @@ from collections.abc import Callable, Coroutine, Iterable
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
 
 from ._asyncio_network import AsyncioNetwork
-from ._calls import Calls
+from ._calls import Calls, SignIn
 from ._errors import Denied, Error, OutcomeUnknown, Unavailable
 from ._failover import Cluster, Timeout
 from ._sql import Rows
 from ._streams import Answer, Change, Source
 from ._tables import Row
 
-__all__ = ["Answer", "Change", "Client", "Denied", "Error", "OutcomeUnknown", "Row", "Rows", "Stream", "Unavailable"]
+__all__ = ["Answer", "Change", "Client", "Denied", "Error", "OutcomeUnknown", "Row", "Rows", "SignIn", "Stream",
+           "Unavailable"]
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -116,6 +117,9 @@ class Client:
     watch = _streaming(Calls.watch)
     put = _awaiting(Calls.put)
     remove = _awaiting(Calls.remove)
+    issue_sign_in = _awaiting(Calls.issue_sign_in)
+    end_sign_ins = _awaiting(Calls.end_sign_ins)
+    sign_out = _awaiting(Calls.sign_out)
 
     async def close(self) -> None:
         """Ends all streams, and closes the connections. A call that has begun makes no further attempt."""

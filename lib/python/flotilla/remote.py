@@ -13,14 +13,15 @@ from collections.abc import Callable, Coroutine, Iterable
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
 
 from ._blocking_network import BlockingNetwork, run
-from ._calls import Calls
+from ._calls import Calls, SignIn
 from ._errors import Denied, Error, OutcomeUnknown, Unavailable
 from ._failover import Cluster, Timeout
 from ._sql import Rows
 from ._streams import Answer, Change, Source
 from ._tables import Row
 
-__all__ = ["Answer", "Change", "Client", "Denied", "Error", "OutcomeUnknown", "Row", "Rows", "Stream", "Unavailable"]
+__all__ = ["Answer", "Change", "Client", "Denied", "Error", "OutcomeUnknown", "Row", "Rows", "SignIn", "Stream",
+           "Unavailable"]
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -105,6 +106,9 @@ class Client:
     watch = _streaming(Calls.watch)
     put = _blocking(Calls.put)
     remove = _blocking(Calls.remove)
+    issue_sign_in = _blocking(Calls.issue_sign_in)
+    end_sign_ins = _blocking(Calls.end_sign_ins)
+    sign_out = _blocking(Calls.sign_out)
 
     def close(self) -> None:
         """Ends all streams, and closes the connections. A call that has begun makes no further attempt."""

@@ -1,0 +1,130 @@
+"""Turns annotations into the library's types, and the JSON of such a type into the annotated Python value.
+
+Logged commands pass through this on every member, so a release freezes what it accepts. Its errors are stored, and
+must not quote those of Python, which differ between versions.
+"""
+import base64
+import dataclasses
+import enum
+import inspect
+import re
+import typing
+import uuid
+from collections.abc import Callable
+from datetime import date, datetime, timedelta, timezone
+from decimal import Decimal
+from types import NoneType, UnionType
+from typing import Any, NamedTuple
+
+from ._errors import Error
+
+UNIONS = (typing.Union, UnionType)
+_EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+
+
+class Type(NamedTuple):
+    text: str  # see src/state/FORMAT.md#types
+    make: Callable[[Any], Any]  # takes JSON that the library has checked against `text`
+
+
+def _decimal(text: Any) -> Decimal:
+    # The exponent is short, because int() of 1E+999999999 would hold up all members.
+    if not re.fullmatch(r"-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]{1,3})?", text):
+        raise ValueError
+    return Decimal(text)
+
+
+def _str(text: Any) -> str:
+    if not isinstance(text, str):
+        raise ValueError
+    return text
+
+
+def _bytes(text: Any) -> bytes:
+    return text.encode() if isinstance(text, str) else base64.b64decode(text["base64"])
+
+
+_SCALARS: dict[type, tuple[str, Callable[[Any], Any], str]] = {
+    bool: ("bool", bool, "true or false"),
+    int: ("i64", int, "an integer"),
+    float: ("f64", float, "a finite number"),  # NaN and the infinities arrive as objects, which float() refuses
+    str: ("text", _str, "valid UTF-8"),
+    bytes: ("text", _bytes, "bytes"),
+    Decimal: ("text", _decimal, 'a decimal such as "12.50"'),
+    uuid.UUID: ("array16{uuid}(u8)", uuid.UUID, "a UUID"),
+    date: ("date(i32)", lambda day: date(day // 10_000, day // 100 % 100, day % 100), "in the years 1 to 9999"),
+    datetime: ("time1/1000000(i64)", lambda ticks: _EPOCH + timedelta(microseconds=ticks), "in the years 1 to 9999"),
+    timedelta: ("duration1/1000000(i64)", lambda ticks: timedelta(microseconds=ticks), "a duration"),
+}
+
+
+def type_of(hint: Any, place: str, outer: tuple[type, ...] = ()) -> Type:
+    """`place` names the value in errors, and `outer` are the classes around it."""
+    origin, args = typing.get_origin(hint), typing.get_args(hint)
+    if isinstance(hint, typing.NewType):
+        return type_of(hint.__supertype__, place, outer)
+    if origin in UNIONS and len(args) == 2 and NoneType in args:
+        some = type_of(args[args[0] is NoneType], place, outer)
+        return Type(f"optional({some.text})", lambda value: None if value is None else some.make(value))
+    if (origin is list and len(args) == 1) or (origin is tuple and args[1:] == (...,)):
+        item, container = type_of(args[0], f"{place}[]", outer), list if origin is list else tuple
+        return Type(f"list({item.text})", lambda items: container(map(item.make, items)))
+    if origin is tuple and args:
+        parts = [type_of(arg, f"{place}[{at}]", outer) for at, arg in enumerate(args)]
+        return Type(f"tuple({','.join(part.text for part in parts)})",
+                    lambda items: tuple(part.make(item) for part, item in zip(parts, items)))
+    if origin is dict and len(args) == 2 and args[0] in (str, int):
+        return _dict(type_of(args[0], f"a key of {place}"), type_of(args[1], f"{place}[]", outer))
+    if origin is typing.Literal:
+        return _choice({arg: arg for arg in args}, place)
+    if origin is None and isinstance(hint, type):
+        if hint in _SCALARS:
+            return _scalar(*_SCALARS[hint], place)
+        if issubclass(hint, enum.Enum) and not issubclass(hint, enum.Flag):
+            return _choice({member.value: member for member in hint}, place)
+        if dataclasses.is_dataclass(hint) or (issubclass(hint, tuple) and hasattr(hint, "_fields")):
+            return _record(hint, place, outer)
+    if (origin or hint) in (set, frozenset):
+        raise TypeError(f"{place} cannot be a set, whose order differs between members. Use a list")
+    raise TypeError(f"{place} cannot have the type {inspect.formatannotation(hint)}. Use one such as int, str, "
+                    "list[int], dict[str, int], int | None or a dataclass; docs/python.md lists them all")
+
+
+def _scalar(text: str, convert: Callable[[Any], Any], expected: str, place: str) -> Type:
+    def make(value: Any) -> Any:
+        try:
+            return convert(value)
+        except (KeyError, OverflowError, TypeError, ValueError):
+            raise Error(f"{place} must be {expected}", "invalid_argument") from None
+    return Type(text, make)
+
+
+def _choice(choices: dict[Any, Any], place: str) -> Type:
+    kinds = set(map(type, choices))
+    if kinds not in ({str}, {int}):
+        raise TypeError(f"the values that {place} can have must all be str, or all be int")
+    names = ";".join(f"{value}={one.name}" for value, one in choices.items() if isinstance(one, enum.Enum))
+    text = "text" if kinds == {str} else f"i64{{{names}}}" if names else "i64"
+    return _scalar(text, choices.__getitem__, "one of " + ", ".join(map(str, sorted(choices))), place)
+
+
+def _dict(key: Type, value: Type) -> Type:
+    def make(pairs: Any) -> Any:
+        made = {key.make(name): value.make(one) for name, one in (pairs.items() if isinstance(pairs, dict) else pairs)}
+        return dict(sorted(made.items()))
+    return Type(f"map({key.text},{value.text})", make)
+
+
+def _record(record: Any, place: str, outer: tuple[type, ...]) -> Type:
+    if record in outer:
+        raise TypeError(f"{place} cannot be a {record.__name__}, because that would contain itself")
+    names = [field.name for field in dataclasses.fields(record)] if dataclasses.is_dataclass(record) else record._fields
+    parameters, hints = inspect.signature(record).parameters, typing.get_type_hints(record, include_extras=True)
+    if set(parameters) != set(names):
+        raise TypeError(f"{place} cannot be a {record.__name__}, whose constructor does not take exactly its fields")
+    fields = {name: type_of(hints.get(name, Any), f"{place}.{name}", (*outer, record)) for name in names}
+    for name, field in fields.items():
+        if field.text.startswith("optional") and parameters[name].default not in (None, inspect.Parameter.empty):
+            raise TypeError(f"{place}.{name} is None if a caller leaves it out, so it cannot have another default")
+    return Type(f"named({','.join(f'{name}:{field.text}' for name, field in fields.items())})",
+                lambda values: record(**{name: field.make(values[name]) for name, field in fields.items()}))
