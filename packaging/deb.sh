@@ -44,6 +44,8 @@ install -t $tree/DEBIAN "$source"/packaging/deb/{postinst,prerm,postrm}
 mapfile -t binaries < <(find $tree/usr/bin/flotilla $tree/usr/lib -type f \( -name flotilla -o -name '*.so.*' \))
 # The library reads LMDB's pages itself. From 0.9.70 on, they have another format, even under the same soname.
 echo 'liblmdb 0 liblmdb0 (>= 0.9.22), liblmdb0 (<< 0.9.70)' >debian/shlibs.local
+# SQL needs a newer SQLite than the symbols that it uses would suggest.
+echo 'libsqlite3 0 libsqlite3-0 (>= 3.40)' >>debian/shlibs.local
 to_run=$(dpkg-shlibdeps -O -xflotilla "${binaries[@]}")
 to_compile="libexpected-dev, pkgconf | pkg-config"
 for module in $(pkg-config --print-requires-private "$description"); do
