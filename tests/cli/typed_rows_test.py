@@ -5,6 +5,7 @@ usage: typed_rows_test.py PROGRAM DECLARED_TABLES
 """
 import base64
 import http.client
+import itertools
 import json
 import struct
 import subprocess
@@ -113,6 +114,51 @@ class TypedRows(SchemaCase):
                 more = {'next': page['next']}
             self.assertEqual(found, sorted(range(3, USERS, 10), reverse=reverse))
             self.assertEqual(member.http('GET', f"/tables/users?typed&next={more['next']}")[0], 400)
+
+    def listed(self, member, target):
+        status, body, _ = member.http('GET', f'/tables/{target}')
+        self.assertEqual(status, 200, body)
+        return parsed(body)
+
+    def test_pages_from_either_end_have_each_row_once_and_lead_back(self):
+        member = self.filled('indexes')
+        pairs = [f'{key},{value}\n' for key in ('a', 'ab', 'b' * 511, 'c') for value in ('1', '11', '2' * 511, '3')]
+        (self.files / 'tags.csv').write_text('key,value\n' + ''.join(pairs))
+        self.ask(member, 'import', '--duplicates', 'tags', self.files / 'tags.csv')
+        for key in 'a', 'a%00', 'a%00%00', 'b' * 511, '%ff', '%ff%ff':
+            member.http('PUT', f'/tables/t/{key}', 'v')
+        selections = ('t?typed=0', 't?prefix=a', 't?from=z&to=a', 't?to=', 'absent?typed=0', 'tags?typed=0',
+                      'tags?from=ab&to=c', 'users?typed&from=5&to=12', 'users?typed&index=by_email&from=mail993')
+        ends = ('first', 'next', 'previous'), ('last', 'previous', 'next')
+        for selection, reverse, limit, (at, onward, back) in itertools.product(selections, (0, 1), (1, 3), ends):
+            target, pages = f'{selection}&reverse={reverse}', []
+            wanted = self.listed(member, target)['rows']
+            while at and len(pages) <= len(wanted):
+                page = self.listed(member, f'{target}&limit={limit}&page={at}')
+                self.assertLessEqual(len(page['rows']), limit)
+                self.assertEqual((back in page, 'next' in page), (bool(pages), page['more']))
+                if pages:
+                    behind = self.listed(member, f'{target}&limit={limit}&page={page[back]}')
+                    self.assertEqual(behind['rows'], pages[-1], target)
+                pages.append(page['rows'])
+                at = page.get(onward)
+            self.assertEqual(sum(pages if onward == 'next' else reversed(pages), []), wanted, target)
+
+    def test_a_page_is_small_and_stays_within_its_selection(self):
+        member = self.serve(application())
+        for key in 'abc':
+            member.http('PUT', f'/tables/t/{key}', '\u20ac'.encode() * 200_000)
+        first = self.listed(member, 't?page=first')
+        self.assertEqual([row['key'] for row in first['rows']], ['a'])
+        self.assertEqual(self.listed(member, f't?page={first["next"]}&from=c&shorten=5')['rows'],
+                         [{'key': 'c', 'value': '\u20ac', 'bytes': 600_000}])
+        for key in 'bc':
+            member.http('DELETE', f'/tables/t/{key}')
+        emptied = self.listed(member, f't?page={first["next"]}')
+        self.assertEqual(emptied['rows'], [])
+        self.assertEqual(self.listed(member, f't?page={emptied["previous"]}')['rows'], first['rows'])
+        for query in 'page', 'page=2', 'page=.', 'page=a6.', 'page=first&shorten=x', 'shorten=1', 'page=first&watch':
+            self.assertEqual(member.http('GET', f'/tables/t?{query}')[0], 400, query)
 
     def test_a_wrong_selection_is_refused(self):
         member = self.filled('indexes')

@@ -114,8 +114,8 @@ class OpenApi {
     const std::string path = "/tables/" + percent_encode(table.name());
     Json& list = copy_operation("/tables/{table}", path, "get", "list_table_" + table.name(),
                                 fmt::format("Returns rows of the table {}.", table.name()));
-    list["parameters"] =
-        parameter_references({"always_typed", "consistency", "typed_key", "from", "to", "limit", "reverse", "next"});
+    list["parameters"] = parameter_references(
+        {"always_typed", "consistency", "typed_key", "from", "to", "limit", "reverse", "next", "page"});
     if (table.has_text_keys()) list["parameters"].push_back(reference_to("parameters", "prefix"));
     Json index = document_["components"]["parameters"]["index"];
     for (const Json& one : described["indexes"]) {

@@ -55,18 +55,9 @@ bool RowText::begin_row() {
   if (more_) return false;
   last_key_ = key;
   text_.append(count_ > 0 ? wanted_.between : "").append(wanted_.before);
-  text_ += wanted_.typed ? typed_object(key, value) : fmt::format(R"({{"key":{},"value":)", json(key));
+  text_ += wanted_.typed ? wanted_.typed->object(*txn_, key, value) : fmt::format(R"({{"key":{},"value":)", json(key));
   if (!wanted_.typed) value_.emplace(value);
   return true;
-}
-
-std::string RowText::typed_object(std::string_view key, std::string_view value) const {
-  const auto& [table, range] = *wanted_.typed;
-  const std::string_view row_key = range.row_key(key, value);
-  const auto row = range.is_index ? txn_->table(table.name()).get(row_key) : value;
-  model::JsonRow shown = table.json(row_key, row);
-  if (!row) shown.error = json("the index has this row, but the table does not");
-  return shown.object();
 }
 
 std::string RowText::take() {

@@ -46,7 +46,6 @@ class RowText {
 
  private:
   bool begin_row();
-  std::string typed_object(std::string_view key, std::string_view value) const;
 
   const std::shared_ptr<const ReadTxn> txn_;
   const WantedRows wanted_;

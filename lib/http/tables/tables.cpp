@@ -6,6 +6,7 @@
 
 #include "flotilla/standard.hpp"
 #include "http/exchange/exchange.hpp"
+#include "http/tables/row_pages.hpp"
 #include "http/tables/rows.hpp"
 
 namespace flotilla::http {
@@ -53,18 +54,40 @@ asio::awaitable<void> read_and_send(Exchange& exchange, ReplyOf reply_of, std::s
   co_await exchange.send(std::move(reply));
 }
 
+Result<WantedRows> wanted_rows(const Target& target, const ReadTxn& txn, std::size_t default_limit) {
+  const std::string prefix = target.value("prefix").value_or("");
+  WantedRows wanted{.table = target.second,
+                    .from = std::max(target.value("from").value_or(""), prefix),
+                    .to = encoding::end_of_prefix(prefix),
+                    .reverse = target.flag("reverse"),
+                    .limit = default_limit};
+  if (const auto limit = target.value("limit")) wanted.limit = parse_number(*limit).value_or(0);
+  if (wanted.limit == 0) return fail(Errc::invalid_argument, "limit is a number from 1 on");
+  if (const auto end = target.value("to"); end && (!wanted.to || *end < *wanted.to)) wanted.to = end;
+  if (!target.flag("typed")) return wanted;
+  Result<TypedRows> typed = select_typed(txn, target, true);
+  if (!typed) return fail(typed.error());
+  wanted.use(std::move(*typed));
+  return wanted;
+}
+
+Reply page_of(const Exchange& exchange, const ReadTxn& txn) {
+  const Result<WantedRows> wanted = wanted_rows(exchange.target, txn, SIZE_MAX);
+  return wanted ? row_page(exchange.target, txn, *wanted) : make_reply(wanted.error());
+}
+
+asio::awaitable<void> list_page(Exchange& exchange) {
+  return read_and_send(exchange, page_of,
+                       exchange.target.flag("typed")
+                           ? "consistency, from, to, prefix, limit, reverse, watch, page, typed, key, index, readable"
+                           : "consistency, from, to, prefix, limit, reverse, watch, page, typed, shorten");
+}
+
 /// Pairs of a table as JSON: {"index": 7, "rows": [{"key": ..., "value": ...}], "more": false}. As NDJSON, each pair is
 /// a line.
 asio::awaitable<void> list_rows(Exchange& exchange) {
   const Target& target = exchange.target;
-  std::size_t limit = 1000;
   const bool lines = exchange.header("Accept").find("ndjson") != std::string::npos;
-  if (const auto text = target.value("limit")) {
-    limit = parse_number(*text).value_or(0);
-    if (limit == 0) co_return co_await exchange.send(Error(Errc::invalid_argument, "limit is a number from 1 on"));
-  } else if (lines) {
-    limit = SIZE_MAX;
-  }
   const std::string_view parameters =
       target.flag("typed") ? "consistency, from, to, prefix, limit, reverse, watch, typed, key, index, next, readable"
                            : "consistency, from, to, prefix, limit, reverse, watch, typed";
@@ -72,28 +95,20 @@ asio::awaitable<void> list_rows(Exchange& exchange) {
   const auto held = exchange.listings.hold(std::move(opened));
   if (!held) co_return co_await exchange.send(held.error());
   const std::shared_ptr<const ReadTxn>& txn = *held;
-  std::optional<Result<TypedRows>> typed;
-  if (target.flag("typed")) typed = select_typed(*txn, target, true);
-  if (typed && !*typed) co_return co_await exchange.send(typed->error());
+  Result<WantedRows> wanted = wanted_rows(target, *txn, lines ? SIZE_MAX : 1000);
+  if (!wanted) co_return co_await exchange.send(wanted.error());
   const char* const type = lines ? "application/x-ndjson" : "application/json";
   if (exchange.is(beast::verb::head)) co_return co_await exchange.begin_stream(type);
-  const std::string prefix = target.value("prefix").value_or("");
-  WantedRows wanted{.table = target.second,
-                    .from = std::max(target.value("from").value_or(""), prefix),
-                    .to = encoding::end_of_prefix(prefix),
-                    .reverse = target.flag("reverse"),
-                    .limit = limit,
-                    .after = lines ? "\n" : "",
-                    .between = lines ? "" : ","};
-  if (const auto end = target.value("to"); end && (!wanted.to || *end < *wanted.to)) wanted.to = end;
-  if (typed) wanted.use(**typed);
+  wanted->after = lines ? "\n" : "";
+  wanted->between = lines ? "" : ",";
   const auto rows = std::make_shared<RowText>(
-      txn, std::move(wanted), lines ? "" : fmt::format("{{\"index\":{},\"rows\":[", txn->index().value));
+      txn, std::move(*wanted), lines ? "" : fmt::format("{{\"index\":{},\"rows\":[", txn->index().value));
   co_await exchange.begin_stream(type);
   co_await send_rows(exchange, rows);
   if (txn->error()) co_return exchange.client.close();  // the answer has begun, so only its end can be missing
   std::string text = rows->take();
-  const std::string next = typed && rows->has_more() ? ",\"next\":" + json(next_token(target, rows->next_key())) : "";
+  const std::string next =
+      target.flag("typed") && rows->has_more() ? ",\"next\":" + json(next_token(target, rows->next_key())) : "";
   if (!lines) text += fmt::format("],\"more\":{}{}}}\n", rows->has_more(), next);
   co_await exchange.write(std::move(text));
   co_await exchange.end_stream();
@@ -165,6 +180,7 @@ asio::awaitable<void> answer_rows(Exchange& exchange) {
   if (target.second.empty()) co_return co_await refuse_empty_name(exchange);
   if (target.flag("watch") && exchange.is(beast::verb::head)) co_return co_await exchange.refuse_method("GET");
   if (target.flag("watch")) co_return co_await watch(exchange);
+  if (!target.has_rest && target.has("page")) co_return co_await list_page(exchange);
   if (!target.has_rest) co_return co_await list_rows(exchange);
   // A lookup of an empty key must not succeed with all the rows.
   if (target.rest.empty()) {

@@ -12,16 +12,6 @@
 namespace flotilla::http {
 namespace {
 
-std::optional<Bytes> key_of_token(std::string_view token) {
-  Bytes key;
-  for (; token.size() >= 2; token.remove_prefix(2)) {
-    unsigned char byte = 0;
-    if (std::from_chars(token.data(), token.data() + 2, byte, 16).ptr != token.data() + 2) return std::nullopt;
-    key += static_cast<char>(byte);
-  }
-  return token.empty() && !key.empty() ? std::optional(key) : std::nullopt;
-}
-
 encoding::PageCursors cursors_of(const Target& target) {
   return {target.second, target.value("index").value_or(""), target.flag("reverse")};
 }
@@ -41,8 +31,9 @@ Result<void> narrow_listing(TypedRows& rows, const Target& target, std::string_v
   }
   const auto token = target.value("next");
   if (!token) return {};
-  const auto cursor = key_of_token(*token);
-  if (!cursor) return fail(Errc::invalid_argument, "`next` takes the value that the page before it has returned");
+  const auto cursor = bytes_of_hex(*token);
+  if (!cursor || cursor->empty())
+    return fail(Errc::invalid_argument, "`next` takes the value that the page before it has returned");
   const auto key = cursors_of(target).key_of(*cursor);
   if (!key) return fail(Errc::invalid_argument, cursors_of(target).refusal());
   target.flag("reverse") ? narrow(rows.range, {}, *key + '\0') : narrow(rows.range, *key, std::nullopt);
@@ -50,6 +41,14 @@ Result<void> narrow_listing(TypedRows& rows, const Target& target, std::string_v
 }
 
 }  // namespace
+
+std::string TypedRows::object(const ReadTxn& txn, std::string_view key, std::string_view value) const {
+  const std::string_view row_key = range.row_key(key, value);
+  const auto row = range.is_index ? txn.table(table.name()).get(row_key) : value;
+  model::JsonRow shown = table.json(row_key, row);
+  if (!row) shown.error = json("the index has this row, but the table does not");
+  return shown.object();
+}
 
 Result<model::RecordedTable> typed_table(const ReadTxn& txn, std::string_view name) {
   const auto tables = model::recorded_tables(txn, name);
@@ -81,10 +80,23 @@ Result<TypedRows> select_typed(const ReadTxn& txn, const Target& target, bool is
 }
 
 std::string next_token(const Target& target, std::string_view key) {
-  std::string token;
-  for (const char byte : cursors_of(target).cursor_of(key))
-    token += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-  return token;
+  return hex_of_bytes(cursors_of(target).cursor_of(key));
+}
+
+std::string hex_of_bytes(std::string_view bytes) {
+  std::string hex;
+  for (const char byte : bytes) hex += fmt::format("{:02x}", static_cast<unsigned char>(byte));
+  return hex;
+}
+
+std::optional<Bytes> bytes_of_hex(std::string_view hex) {
+  Bytes bytes;
+  for (; hex.size() >= 2; hex.remove_prefix(2)) {
+    unsigned char byte = 0;
+    if (std::from_chars(hex.data(), hex.data() + 2, byte, 16).ptr != hex.data() + 2) return std::nullopt;
+    bytes += static_cast<char>(byte);
+  }
+  return hex.empty() ? std::optional(bytes) : std::nullopt;
 }
 
 Reply typed_row_of(const Exchange& exchange, const ReadTxn& txn) {

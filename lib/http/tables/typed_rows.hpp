@@ -12,6 +12,9 @@ namespace flotilla::http {
 struct TypedRows {
   model::RecordedTable table;
   model::StoredRange range;
+
+  /// Returns the JSON of the row to which a pair of the range belongs.
+  std::string object(const ReadTxn& txn, std::string_view key, std::string_view value) const;
 };
 
 /// Error: invalid_argument, if the stored schema lacks the table.
@@ -20,6 +23,8 @@ Result<model::RecordedTable> typed_table(const ReadTxn& txn, std::string_view na
 Result<TypedRows> select_typed(const ReadTxn& txn, const Target& target, bool is_listing);
 /// The value of `next` for a page that begins with this pair.
 std::string next_token(const Target& target, std::string_view key);
+std::string hex_of_bytes(std::string_view bytes);
+std::optional<Bytes> bytes_of_hex(std::string_view hex);
 
 Reply typed_row_of(const Exchange& exchange, const ReadTxn& txn);
 

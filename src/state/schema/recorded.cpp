@@ -159,9 +159,11 @@ std::string RecordedTable::description() const {
   const state::StoredTable& stored = parts_->stored;
   std::string indexes;
   for (const state::StoredIndex& index : stored.indexes) {
-    indexes += fmt::format(R"({}{{"name":{},"key":{},"unique":{},"ready":{}}})", indexes.empty() ? "" : ",",
+    const std::string& meaning = parts_->types.indexes[&index - stored.indexes.data()];
+    indexes += fmt::format(R"({}{{"name":{},"key":{},"unique":{},"ready":{}{}}})", indexes.empty() ? "" : ",",
                            encoding::json(index.name), encoding::json(index.key_type), index.is_unique,
-                           index.phase == state::StoredIndex::Phase::ready);
+                           index.phase == state::StoredIndex::Phase::ready,
+                           meaning == index.key_type ? "" : R"(,"meaning":)" + encoding::json(meaning));
   }
   return fmt::format(R"({{"name":{},"key":{},"row":{},"layout":{},"previous_row":{},"indexes":[{}]{}}})",
                      encoding::json(name()), encoding::json(stored.key_type), encoding::json(stored.format.row_type),
