@@ -60,6 +60,7 @@ nav:
       - docs/cli.md
       - docs/http.md
       - docs/routes.md
+      - docs/console.md
       - docs/values.md
       - docs/redis.md
       - docs/guarantees.md

@@ -15,6 +15,7 @@
 #include "db/queries/live_queries.hpp"
 #include "db/unsent_backup.hpp"
 #include "flotilla/client.hpp"
+#include "flotilla/request_memory.hpp"
 #include "state/schema/migration.hpp"
 #include "state/txn/read_value.hpp"
 
@@ -177,6 +178,10 @@ Result<detail::LiveQuery> DB::live_query(std::string_view name, std::vector<Byte
 Result<model::Functions> model::functions_of(DB& db, const detail::Caller& caller) {
   detail::DbImpl* const impl = detail::DbAccess::impl_of(db);
   return impl != nullptr ? impl->queries().describe(caller) : fail(moved_from());
+}
+
+std::chrono::milliseconds detail::request_memory_of(DB& db) {
+  return DbAccess::impl_of(db)->options().request_memory;
 }
 
 Result<Subscription> DB::subscribe(Subscribe what, FeedHandler handler) {

@@ -11,7 +11,7 @@ test('watchers', executable('test_watchers', 'watchers_test.cpp', dependencies: 
 # In a browser. Nothing else runs beside it, because the page must notice silence within seconds.
 test('page', find_program('../page/run.sh'),
   env: program + {'DECLARED_TABLES': declared_tables.full_path(), 'AUCTION': ladder['auction'].full_path()},
-  depends: [flotilla_program, declared_tables, ladder['auction']], suite: 'release', timeout: 300, is_parallel: false, priority: -1)
+  depends: [flotilla_program, declared_tables, ladder['auction']], suite: 'release', timeout: 900, is_parallel: false, priority: -1)
 foreach name, file : {'typescript_client': 'remote_test.mjs', 'proxy': 'proxy_test.mjs'}
   test(name, find_program('../typescript/run.sh'), args: file, env: program + {'AUCTION': ladder['auction'].full_path()},
     depends: [flotilla_program, ladder['auction']], suite: 'release', timeout: 300)

@@ -1,4 +1,5 @@
 // Pages in a real browser. SHOTS=DIRECTORY keeps a picture of every state.
+// PAGE_FILES=DIRECTORY takes the console's scripts and styles from there, so that a change to them needs no build.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -20,6 +21,8 @@ export async function open(member, [size, colorScheme], { others = [], token } =
   const [width, height] = sizes[size];
   const httpCredentials = token && { username: '', password: token };
   const context = await (await browser).newContext({ viewport: { width, height }, colorScheme, httpCredentials });
+  const fromDirectory = (route) => route.fulfill({ path: `${process.env.PAGE_FILES}/${route.request().url().split('/').at(-1)}` });
+  if (process.env.PAGE_FILES) await context.route('**/status/files/*', fromDirectory);
   const page = await context.newPage();
   Object.assign(page, { member, look: `${size}-${colorScheme}` });
   page.on('pageerror', (error) => faults.push(`${page.look}: ${error.message}`));

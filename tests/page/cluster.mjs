@@ -24,15 +24,15 @@ function smallDisk(directory) {
 }
 
 class Member {
-  constructor(directory, address, words, served) {
-    Object.assign(this, { directory, address, words, served });
+  constructor(directory, address, words, served, env) {
+    Object.assign(this, { directory, address, words, served, env });
     this.url = `http://${address}/`;
   }
   start() {
     const log = openSync(`${this.directory}.log`, 'a');
     const words = [this.served, 'serve', this.directory, '--http', '--listen', this.address, ...this.words];
     const [command, ...rest] = [...this.small ? smallDisk(this.directory) : [], ...words];
-    this.process = spawn(command, rest, { stdio: ['ignore', log, log] });
+    this.process = spawn(command, rest, { stdio: ['ignore', log, log], env: { ...process.env, ...this.env } });
     this.ended = new Promise((ended) => this.process.on('exit', ended));
   }
   async end() {
@@ -62,8 +62,8 @@ export class Cluster {
   members = [];
 
   /// `served`: the program of its members.
-  constructor(served = program) {
-    this.served = served;
+  constructor(served = program, env = {}) {
+    Object.assign(this, { served, env });
   }
   async start(count, words = []) {
     const addresses = [];
@@ -71,7 +71,7 @@ export class Cluster {
     for (const address of addresses) this.add(address, ['--cluster', addresses.join(','), ...words]).start();
   }
   add(address, words) {
-    const member = new Member(join(this.directory, `${this.members.length + 1}`), address, words, this.served);
+    const member = new Member(join(this.directory, `${this.members.length + 1}`), address, words, this.served, this.env);
     this.members.push(member);
     return member;
   }

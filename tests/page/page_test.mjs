@@ -5,6 +5,7 @@ import { rmSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { closeBrowser, faults, looksGood, open, text } from './browser.mjs';
 import { Cluster, eventually } from './cluster.mjs';
+import { choose, column, headings, press, row, says, shows, visit } from './console.mjs';
 
 const looks = [['desktop', 'light'], ['narrow', 'dark'], ['desktop', 'dark'], ['phone', 'light']];
 
@@ -65,11 +66,9 @@ test('markup in tables, keys and values stays text', async () => {
   const path = `/tables/${encodeURIComponent(table)}/${encodeURIComponent(key)}`;
   assert.equal((await leader.fetch(path, { method: 'PUT', body: value })).status, 204);
   const page = await open(leader, looks[0]);
-  await eventually(async () => {
-    assert.match(await text(page, '#list'), /<b>t<\/b>/);
-    assert.match(await text(page, '#rows th code'), /<img src=x onerror=alert\(1\)>/);
-    assert.match(await text(page, '#rows td code'), /<\/code><script>alert\(2\)<\/script>/);
-  });
+  await press(page, 'Tables');
+  await shows(page, '#list bdi', [table]);
+  await shows(page, row(1), [key, value]);
   await looksGood(page, 'markup');
   await page.close();
 });
@@ -78,11 +77,11 @@ test('a value in JSON keeps its large numbers and the order of its fields', asyn
   const body = '{"b":18446744073709551615,"1":[1.50,"\\"]",{}]}';
   assert.equal((await leader.fetch('/tables/documents/one', { method: 'PUT', body })).status, 204);
   const page = await open(leader, looks[0]);
-  await page.getByRole('button', { name: 'documents' }).click();
-  await page.locator('input[value=json]').check();
-  await eventually(async () => {
-    assert.equal(await text(page, '#rows td code'), '{ "b": 18446744073709551615, "1": [1.50, "\\"]", {}] }');
-  });
+  await visit(page, 'tables?name=documents');
+  await shows(page, headings, ['key', 'b', '1']);
+  await shows(page, row(1), ['one', '18446744073709551615', '[1.50,"\\"]",{}]']);
+  await choose(page, '#form', 'text');
+  await shows(page, row(1), ['one', body]);
   await page.close();
 });
 
@@ -100,23 +99,18 @@ test('the page shows pending steps, and then the rows of a recorded table with t
   await eventually(async () => assert.match(await text(page, '#verdict'), /3 steps are pending.*flotilla migrate/));
   await looksGood(page, 'pending');
   execFileSync(process.env.FLOTILLA_PROGRAM, ['migrate', '-c', member.address]);
-  await page.locator('input[name=prefix]').fill('2');
-  await eventually(async () => {
-    assert.equal(await text(page, '#rows th code'), '{"floor":2,"room":"<b>hall</b>"}');
-    assert.match(await text(page, '#rows td code'), /^{"weight":0.5,"price":2,"serial":18446744073709551615,/);
-  });
-  await page.locator('input[value=json]').check();
-  assert.match(await text(page, '#rows td code'), /18446744073709551615/);
+  await visit(page, 'tables?name=things&key=2');
+  await shows(page, row(1), [2, '<b>hall</b>', 0.5, 2, '18446744073709551615', '{}', '{}', '[0,3]', '{"name":"top","parts":[]}', '«null»']);
   await looksGood(page, 'typed');
-  await page.locator('input[value=hex]').check();
-  assert.match(await text(page, '#rows td code'), /^97 ca 3f 00 00 00 02 cf ff/);
-  await page.locator('input[name=prefix]').fill('[2,');
-  await eventually(async () => assert.match(await text(page, '#rows'), /No key in things begins with/));
-  await page.locator('#query').selectOption('thing_at');
-  assert.equal(await page.locator('#arguments input').inputValue(), '{"floor": 0, "room": ""}');
-  await page.locator('#arguments input').fill('{"floor": 2, "room": "<b>hall</b>"}');
+  await choose(page, '#form', 'hex');
+  await says(page, `${column(2)} >> nth=0`, /bytes 97 ca 3f 00 00 00 02 cf ff/);
+  await visit(page, 'tables?name=things&key=[2,');
+  await says(page, '#rows', /is no key of things/);
+  await visit(page, 'queries?name=thing_at');
+  await page.getByLabel('floor').fill('2');
+  await page.getByLabel('room').fill('<b>hall</b>');
   await page.keyboard.press('Enter');
-  await eventually(async () => assert.match(await text(page, '#result'), /"serial": 18446744073709551615,/));
+  await says(page, '#result', /serial 18446744073709551615 /);
   await looksGood(page, 'structure');
   await page.close();
 });

@@ -1,26 +1,26 @@
-// The queries of the status page, and what it shows to the holders of named tokens.
+// The queries of the console, and what it shows to the holders of named tokens.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { Auction, large, markup } from './auction.mjs';
 import { closeBrowser, faults, looksGood, open, text } from './browser.mjs';
-import { eventually } from './cluster.mjs';
+import { choose, column, desktop, headings, press, row, says, shows, visit } from './console.mjs';
 
-const desktop = ['desktop', 'light'];
 const auction = new Auction();
 let member, page;
 
-const says = (page, selector, wanted) => eventually(async () => assert.match(await text(page, selector), wanted));
-const names = (page, selector, wanted) =>
-  eventually(async () => assert.deepEqual(await page.locator(selector).allTextContents(), wanted));
-const showsExactly = (page, selector, wanted) => eventually(async () => {
-  const shown = await page.locator(selector).first().innerText();
-  assert.ok(shown.includes(wanted), `${wanted} is not in ${shown}`);
-});
+const title = `${row(1)}:nth-of-type(2)`;
+const price = `${row(1)}:nth-of-type(4)`;
 
 async function run(page, query, ...values) {
-  await page.locator('#query').selectOption(query);
-  for (const [i, value] of values.entries()) await page.locator('#arguments input').nth(i).fill(value);
-  await page.getByRole('button', { name: 'Run' }).click();
+  await visit(page, `queries?name=${query}`);
+  for (const [i, value] of values.entries()) await page.getByLabel(`Argument ${i + 1}`).fill(value);
+  await press(page, 'Run');
+}
+
+async function runJson(page, json) {
+  await page.getByLabel('Edit as JSON').check();
+  await page.getByLabel('Arguments').fill(json);
+  await press(page, 'Run');
 }
 
 before(async () => {
@@ -38,59 +38,61 @@ after(async () => {
 });
 
 test('a result has the names of its fields, and its numbers and texts are exact', async () => {
-  await names(page, '#query option', ['board', 'history', 'my_bids']);
   await run(page, 'board');
-  await showsExactly(page, '#result', `"title": "${markup}"`);
-  await showsExactly(page, '#result', `"price": ${large}`);
+  await shows(page, '#list bdi', ['board', 'history', 'my_bids']);
+  await shows(page, headings, ['id', 'title', 'seller', 'price', 'winner', 'is_open']);
+  await shows(page, row(1), [1, markup, 'seller', large, '«null»', true]);
   await says(page, '#outcome', /^The result as of log entry \d+:$/);
 });
 
 test('the table browser is as exact', async () => {
-  await page.getByRole('button', { name: 'lots', exact: true }).click();
-  await showsExactly(page, '#rows td code', `"title":"${markup}","seller":"seller","price":${large},`);
+  await visit(page, 'tables?name=lots');
+  await shows(page, row(1), [1, 1, markup, 'seller', large, '«null»', true]);
   await looksGood(page, 'query');
 });
 
 test('the form shows the types of the parameters, and a page leads to the next one', async () => {
   await run(page, 'history', '2');
-  await names(page, '#arguments label', ['Argument 1: i64', 'Argument 2: text']);
-  await says(page, '#arguments p', /^Returns struct\(bids:list\(struct\(lot:i64, amount:i64, bidder:text\)\), next:text\)$/);
-  await says(page, '#result', /"amount": 31/);
-  const { bids, next } = JSON.parse(await page.locator('#result').innerText());
+  await shows(page, '#arguments label', ['Argument 1 i64', 'Argument 2 text']);
+  await shows(page, '#returns', ['Returns {bids: list({lot: i64, amount: i64, bidder: text}), next: text}']);
+  await shows(page, row(1), [2, 31, 'alice']);
+  const { bids, next } = JSON.parse(await page.locator('#result pre').textContent());
   assert.equal(bids.length, 20);
   await looksGood(page, 'history');
-  await run(page, 'history', '2', JSON.stringify(next));
-  await says(page, '#result', /^{ "bids": \[ {"lot": 2, "amount": 11, "bidder": "alice"} \], "next": "" }$/);
+  await runJson(page, JSON.stringify([2, next]));
+  await shows(page, column(2), [11]);
+  await page.reload();
+  await shows(page, column(2), [11]);
 });
 
 test('a large argument arrives exactly', async () => {
-  const request = page.waitForRequest('**/queries/history');
-  await run(page, 'history', `${large}`, '""');
+  const request = page.waitForRequest(/\/queries\/history/);
+  await run(page, 'history', `${large}`);
   assert.equal((await request).postData(), `[${large},""]`);
 });
 
 test('wrong arguments give an error in place of the result', async () => {
-  await run(page, 'history', '2', markup);
-  await says(page, '#outcome', /^Argument 2 is not JSON/);
-  await run(page, 'history', '"two"', '""');
+  await runJson(page, markup);
+  await says(page, '#outcome', /^Arguments: this is not JSON/);
+  await run(page, 'history', 'two');
   await says(page, '#outcome', /argument 1/);
   assert.equal(await page.locator('#result').textContent(), '');
   await looksGood(page, 'wrong');
 });
 
 test('a live query follows the commands, also after its member has restarted, until it is switched off', async () => {
-  await page.locator('#query').selectOption('board');
+  await visit(page, 'queries?name=board');
   await page.getByLabel('Follow live').check();
   await says(page, '#outcome', /^Live/);
   await auction.bid('alice', 1, large + 2n);
-  await showsExactly(page, '#result', `"price": ${large + 2n}`);
+  await shows(page, price, [large + 2n]);
   await member.end();
   await says(page, '#outcome', /^Disconnected/);
   member.start();
   await auction.run('status', '--wait');
   await auction.bid('bob', 1, large + 4n);
-  await showsExactly(page, '#result', `"price": ${large + 4n}`);
-  const ended = page.waitForEvent('requestfailed', (request) => request.url().endsWith('/board?watch'));
+  await shows(page, price, [large + 4n]);
+  const ended = page.waitForEvent('requestfailed', (request) => request.url().endsWith('/board?readable&watch'));
   await page.getByLabel('Follow live').uncheck();
   await ended;
   await says(page, '#outcome', /^The result/);
@@ -101,35 +103,42 @@ test('a token that may not administer sees its own tables and queries, until it 
   const pages = await Promise.all([desktop, ['narrow', 'dark']].map((look) => open(member, look, { token })));
   for (const page of pages) {
     await says(page, '#verdict', /Limited view.*carol.*administer/);
-    await names(page, '#query option', ['board', 'my_bids']);
-    await says(page, '#list', /^Name Rows lots 2/);
-    assert.doesNotMatch(await text(page, '#list'), /bids|tokens/);
-    await showsExactly(page, '#rows td code', `"title":"${markup}","seller":"seller","price":${large + 4n},`);
+    await press(page, 'Tables');
+    await shows(page, '#list a', ['lots 2']);
+    await shows(page, row(1), [1, 1, markup, 'seller', large + 4n, 'bob', true]);
+    await choose(page, '#index', 'by_open');
+    await shows(page, column(1), [1, 2]);
+    await press(page, 'Queries');
+    await shows(page, '#list bdi', ['board', 'my_bids']);
     await page.getByLabel('Follow live').check();
-    await showsExactly(page, '#result', markup);
+    await shows(page, title, [markup]);
     await looksGood(page, 'limited');
   }
-  const [search, keys] = [pages[1].locator('input[name=prefix]'), '#rows th code'];
-  await search.fill('2');
-  await names(pages[1], keys, ['2']);
-  await search.fill('[');
-  await says(pages[1], '#rows', /^No key in lots begins with/);
-  await search.fill('');
-  await pages[1].getByRole('button', { name: 'lots.by_open' }).click();  // an index is a table of bytes
-  await pages[1].getByLabel('Hex').check();
-  await names(pages[1], '#rows td code', ['08 00', '08 00']);
 
   await auction.run('token', 'revoke', 'carol');
   await says(pages[0], '#verdict', /No access.*revoked/);
-  assert.equal(await text(pages[0], 'main'), '');
+  assert.equal(await text(pages[0], '#view'), '');
   await looksGood(pages[0], 'revoked');
   for (const page of pages) await page.close();
 });
 
 test('a token that may see nothing is told so', async () => {
   const page = await open(member, ['phone', 'light'], { token: auction.tokens.seller });
-  await says(page, 'main', /no table that your token may read.*no query that your token may run/);
+  await press(page, 'Commands');
+  await shows(page, '#list bdi', ['close_lot', 'open_lot']);
+  await press(page, 'Tables');
+  await says(page, 'main', /no table that your token may read/);
+  await press(page, 'Queries');
+  await says(page, 'main', /no query that your token may run/);
   await looksGood(page, 'nothing');
+});
+
+test('a token in the address signs in, and then leaves the address and its links', async () => {
+  const tab = await page.context().browser().newPage();
+  await tab.goto(`http://:${auction.tokens.alice}@${member.address}/#queries`, { waitUntil: 'commit' });
+  await says(tab, '#caller', /alice/);
+  assert.equal(tab.url(), `${member.url}#queries`);
+  assert.equal(await tab.locator('#tab-sql').evaluate(({ href }) => href), `${member.url}#sql`);
 });
 
 test('no page had an error, ran a script from the data, or asked another host', () => assert.deepEqual(faults, []));

@@ -182,6 +182,7 @@ asio::awaitable<void> answer_probe(Exchange& exchange);
 asio::awaitable<void> answer_status(Exchange& exchange);
 asio::awaitable<void> answer_metrics(Exchange& exchange);
 asio::awaitable<void> answer_page(Exchange& exchange);
+asio::awaitable<void> answer_page_caller(Exchange& exchange);
 asio::awaitable<void> answer_page_events(Exchange& exchange);
 asio::awaitable<void> answer_page_tables(Exchange& exchange);
 

@@ -123,6 +123,8 @@ constexpr std::array all_routes{
     Route("POST", "/transfer", Rule::administer("transfer the leadership"), answer_members),
 
     Route("GET, HEAD", "/", Rule::any_token(), answer_page),
+    Route("GET, HEAD", "/status/files/{name}", Rule::any_token(), answer_page),
+    Route("GET, HEAD", "/status/caller", Rule::any_token(), answer_page_caller),
     Route("GET, HEAD", "/status/events", sees_status, answer_page_events),
     Route("GET, HEAD", "/status/tables", sees_tables, answer_page_tables),
     Route("GET, HEAD", "/status/tables/{table?}", sees_tables, answer_page_tables),

@@ -1,7 +1,9 @@
-# The status page is served as one file: its style sheet and its scripts replace the comments that name them.
-page_text = import('fs').read('web/page.html')
-foreach part : ['page.css', 'page_json.js', 'page_requests.js', 'page.js', 'page_tables.js', 'page_queries.js']
-  page_text = page_text.replace('/* ' + part + ' */\n', import('fs').read('web' / part))
+# The browser gets these files as they are.
+page_files = ''
+foreach name : ['page.html', 'page.css', 'page.js', 'console.css', 'console.js', 'address.js', 'arguments.js', 'calls.js',
+    'catalog.js', 'commands.js', 'elements.js', 'grid.js', 'json.js', 'queries.js', 'requests.js', 'results.js', 'rows.js',
+    'schema.js', 'sql.js', 'tables.js', 'types.js', 'values.js']
+  page_files += '{"' + name + '", R"___(' + import('fs').read('web' / name) + ')___"},\n'
 endforeach
-http_page = configure_file(input: 'page_text.hpp.in', output: 'page_text.hpp', configuration: {'page': page_text})
-http_sources += files('page.cpp')
+http_page = configure_file(input: 'page_text.hpp.in', output: 'page_text.hpp', configuration: {'files': page_files})
+http_sources += files('page.cpp', 'console.cpp')

@@ -7,7 +7,6 @@
 
 #include <fmt/format.h>
 
-#include "http/page/page_text.hpp"
 #include "http/tables/typed_rows.hpp"
 
 namespace flotilla::http {
@@ -358,14 +357,6 @@ std::shared_ptr<const Observer> Page::observe(DB& db) {
     if (auto held = observer_ ? observer_->hold() : nullptr) return held;
     observer_ = std::make_unique<Observer>(db);
   }
-}
-
-asio::awaitable<void> answer_page(Exchange& exchange) {
-  Reply reply = make_reply(beast::status::ok, "text/html; charset=utf-8", std::string(page_text));
-  reply.set("Content-Security-Policy",
-            "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:; connect-src "
-            "'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'");
-  co_await exchange.send(std::move(reply));
 }
 
 }  // namespace flotilla::http

@@ -96,6 +96,8 @@ std::map<std::string, std::vector<Attempt>> attempts() {
       {"POST /members/{id}/replace", {{"/members/00000000000000ab/replace", {"admin"}, 400, member}}},
       {"POST /transfer", {{"/transfer", {"admin"}, 400}}},
       {"GET /", {{"/", everybody}}},
+      {"GET /status/files/{name}", {{"/status/files/page.js", everybody}}},
+      {"GET /status/caller", {{"/status/caller", everybody}}},
       {"GET /status/events", {{"/status/events", {"admin", "monitor"}}}},
       {"GET /status/tables", {{"/status/tables", {"admin"}}}},
       {"GET /status/tables/{table?}", {{"/status/tables/t", {"admin"}}}},

@@ -387,6 +387,8 @@ TEST_CASE("the status page shows what the member says") {
   CHECK(status_of(page) == 200);
   CHECK(has(page, "default-src 'none'"));
   CHECK(page.size() < 60'000);
+  CHECK(has(server.ask("GET", "/status/files/console.js"), "Content-Type: text/javascript"));
+  CHECK(status_of(server.ask("GET", "/status/files/absent.js")) == 404);
   CHECK(has(server.ask("GET", "/status/tables"), R"([{"name":"t","rows":1}])"));
   CHECK(
       has(server.ask("GET", "/status/tables/t?prefix=a"), R"({"rows":[{"key":"YQ==","value":"MQ=="}],"more":false})"));

@@ -1,4 +1,5 @@
 // Messages come in, `seen` changes, and render() makes the page say what `seen` says.
+import { Refusal, follow } from './requests.js';
 
 const shown_ms = 600e3;   // length of the charts' time axis
 const silence_ms = 3500;  // no message for this long means silent: for members, and for this page's own stream
@@ -40,7 +41,7 @@ function show(id, markup) {
   patch($(id), template.content);
 }
 
-// Makes `old` like `next` and touches only what differs, so that focus, selected text and opened values survive.
+// Makes `old` like `next` and touches only what differs, so that focus and selected text survive.
 function patch(old, next) {
   const before = [...old.childNodes];
   const after = [...next.childNodes];
@@ -54,7 +55,7 @@ function patch(old, next) {
       if (there.data !== node.data) there.data = node.data;
     } else {
       for (const { name } of [...there.attributes]) {
-        if (!node.hasAttribute(name) && name !== 'open') there.removeAttribute(name);
+        if (!node.hasAttribute(name)) there.removeAttribute(name);
       }
       for (const { name, value } of node.attributes) {
         if (there.getAttribute(name) !== value) there.setAttribute(name, value);
@@ -111,7 +112,7 @@ function verdict() {
   if (refusal) {
     const [lead, sentence] = refusal.status === 401
       ? ['No access.', 'Reload the page to enter another token.']
-      : ['Limited view.', 'Your token may not see the state of the cluster.'];
+      : ['Limited view.', 'Your token may not see the state of the cluster. The other views show what it may use.'];
     return { state: 'limited', lead, sentence, next: `${refusal.message.replace(/^./, (first) => first.toUpperCase())}.` };
   }
   if (!status) return { state: 'stale', lead: 'Connecting.', next: 'Waiting for the first message of this member.' };
@@ -148,11 +149,12 @@ function renderVerdict() {
       ${more.length > 0 && html`<ul class="more">${more.map((one) => html`<li>${prose(one)}</li>`)}</ul>`}
     </div>`);
 
+  if (!$('cluster').hidden) document.title = `${lead} ${status?.cluster ?? ''} – Flotilla`;
+  show('pulse', html`<span class="flag" aria-hidden="true">${new Markup(flag)}</span> ${lead.slice(0, -1)}`);
   if ($('verdict').dataset.state === state) return;
   $('verdict').dataset.state = state;
   $('spoken').textContent = `${lead} ${sentence ?? ''}`;  // to screen readers, once per change and not every second
   $('icon').href = `data:image/svg+xml,${encodeURIComponent(flag)}`;
-  document.title = `${lead} ${status?.cluster ?? ''} – Flotilla`;
 }
 
 // ---- members
@@ -444,7 +446,7 @@ $('events').addEventListener('pointerleave', () => setCursor(null));
 
 function render() {
   renderVerdict();
-  if (!seen.status) return;
+  if (!seen.status || $('cluster').hidden) return;
   renderMembers();
   renderHistory();
   renderStages();
@@ -457,29 +459,20 @@ $('verdict').addEventListener('click', ({ target }) => {
   if (document.execCommand('copy')) target.textContent = 'Copied';  // over plain HTTP there is no navigator.clipboard
 });
 
-document.addEventListener('keydown', (event) => {
-  if (event.key !== '/' || event.target.matches('input, select')) return;
-  event.preventDefault();
-  tools.prefix.focus();
-});
-
 // ---- where messages come from
 
 function refuse(refusal) {
   Object.assign(seen, { refusal, status: null });
-  document.querySelector('main').classList.toggle('denied', refusal.status === 401);
   render();
 }
 
-follow('/status/events', {}, (kind, data) => {
+function hear(kind, data) {
   if (kind === 'lost') return;
   const message = JSON.parse(data);
   if (kind === 'history') {
     // A member that has restarted does not know what was before.
     const first = message[0]?.time_ms ?? Infinity;
     seen.samples = [...seen.samples.filter(({ time_ms }) => time_ms < first), ...message];
-    load();
-    loadQueries();
     return;
   }
   if (kind !== 'status') return;
@@ -489,16 +482,26 @@ follow('/status/events', {}, (kind, data) => {
   seen.samples.push(message.sample);
   while (now() - seen.samples[0].time_ms > shown_ms) seen.samples.shift();
   render();
-  refreshTables();
-}).catch((error) => {
-  if (!(error instanceof Refusal)) throw error;
-  refuse(error);
-  if (error.status === 401) return;
-  load();
-  loadQueries();
-  setInterval(refreshTables, 1000);
-});
+}
 
-render();
+let listening = null;  // an AbortController
+
+// A browser has six connections to a member for all its tabs, so a hidden tab with data gives up its stream.
+export function updateStatus() {
+  if (document.hidden && $('cluster').hidden) {
+    listening?.abort();
+    listening = seen.status = null;
+  } else if (!listening && !seen.refusal) {
+    listening = new AbortController();
+    follow('/status/events', { signal: listening.signal }, hear).catch((error) => {
+      if (!(error instanceof Refusal)) throw error;
+      refuse(error);
+    });
+  }
+  render();
+}
+
+addEventListener('denied', ({ detail }) => refuse(detail));
+document.addEventListener('visibilitychange', updateStatus);
 setInterval(() => { if (stale()) render(); }, 1000);
-new ResizeObserver(() => seen.status && renderHistory()).observe($('strip'));
+new ResizeObserver(render).observe($('strip'));

@@ -1,0 +1,45 @@
+// The files of the console, and what it must know about its caller.
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "flotilla/request_memory.hpp"
+#include "http/exchange/exchange.hpp"
+#include "http/page/page_text.hpp"
+
+namespace flotilla::http {
+namespace {
+
+Reply console_file(std::string_view name) {
+  const auto* const file = std::ranges::find(page_files, name, &PageFile::name);
+  if (file == std::end(page_files)) return make_reply(Error(Errc::not_found, "the console has no such file"));
+  const std::string_view type = name.ends_with(".js") ? "javascript" : name.substr(name.rfind('.') + 1);
+  Reply reply = make_reply(beast::status::ok, fmt::format("text/{}; charset=utf-8", type), std::string(file->text));
+  reply.set("Content-Security-Policy",
+            "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; img-src data:; "
+            "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'");
+  // A page that has opened the console must not change its view later.
+  reply.set("Cross-Origin-Opener-Policy", "same-origin");
+  return reply;
+}
+
+Reply console_caller(const Exchange& exchange, const ReadTxn& txn) {
+  const bool may_run_sql = exchange.caller.check(txn, {model::Permission::Kind::query, detail::sql_query}).has_value();
+  return make_reply(beast::status::ok, "application/json",
+                    fmt::format(R"({{"name":{},"sql":{},"request_memory_ms":{}}})", json(exchange.caller.name()),
+                                may_run_sql, detail::request_memory_of(exchange.db).count()));
+}
+
+}  // namespace
+
+asio::awaitable<void> answer_page(Exchange& exchange) {
+  return exchange.send(console_file(exchange.target.has_rest ? exchange.target.rest : "page.html"));
+}
+
+asio::awaitable<void> answer_page_caller(Exchange& exchange) {
+  Result<ReadTxn> txn = exchange.read();
+  return exchange.send(read_reply(exchange, txn, console_caller));
+}
+
+}  // namespace flotilla::http
