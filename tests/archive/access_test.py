@@ -53,6 +53,9 @@ class Mistakes(HistoryCase):
         self.assertEqual(json.loads(self.log('--removals', '--json'))['key'], 7)
         self.assertIn(removal, self.program.run('explain', self.served.archive, index))
         self.assertIn('no file', self.refusal('explain', self.served.archive, last + 100))
+        for table in 'user', 'users':
+            said = self.program.attempt('log', self.served.archive, '--table', table, '--key', 99).stderr
+            self.assertEqual('changes a table named' in said, table == 'user')
         self.assertIn('type i32', self.refusal('log', self.served.archive, '--table', 'users', '--key', 'x'))
         self.assertIn('--table', self.refusal('log', self.served.archive, '--command', 'put'))
         self.assertIn('no archive', self.refusal('log', self.served.directory, '--table', 't'))

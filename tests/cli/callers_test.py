@@ -105,6 +105,9 @@ class Callers(SchemaCase):
         self.assertGreater(after['index'], before['index'])
         for options in [], ['--watch']:
             self.assertIn('nothing', self.refused('query', *options, 'nothing'))
+        self.assertIn('`flotilla query`', self.refused('call', 'users_in', 'Oslo'))
+        self.assertIn('`flotilla call`', self.refused('query', 'save'))
+        self.assertRegex(self.refused('call', 'svae'), 'You may run: .*save')
         self.assertIn('0 given, 1 needed', self.refused('query', 'users_in'))
         token = self.token('nobody')
         for words in ['query', 'users_in', 'Oslo', '--watch'], ['call', 'save', 7, f'--token={token}']:

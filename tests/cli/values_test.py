@@ -105,6 +105,13 @@ class Values(RowsCase):
         self.assertIn('--number-from', self.refused('bills', 'total\n0.12\n12\n'))
         self.load('bills', 'total\n0.12\n12\n', '--number-from', 7)
         self.assertEqual([row['key'] for row in self.get('/tables/bills?typed&index=by_total&key=12.0')['rows']], [8])
+        advice = self.refused('bills', 'total\n5.00\n', '--number-from', 7)
+        self.assertIn('above all its keys', advice)
+        self.assertNotIn('--replace', advice)
+        self.load('bills', 'total\n5.00\n', '--number-from', 9)
+        self.assertEqual(list(self.rows('bills')), [7, 8, 9])
+        for words in ('ls', 'bill'), ('get', 'bill', 7):
+            self.assertIn(b'There is no table "bill"', self.verb(*words).stderr)
         stops = 'stops', 'trip,stop,value\na/b,1,x\n', '--key-column', 'trip,stop'
         self.assertIn('--key-separator', self.refused(*stops))
         self.load(*stops, '--key-separator', ':')

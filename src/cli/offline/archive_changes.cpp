@@ -100,6 +100,8 @@ class ChangeSearch {
   }
 
   const std::vector<std::string>& gaps() const { return gaps_; }
+  /// Whether the table has changed at all in the entries that were read.
+  bool has_seen_events() const { return has_seen_events_; }
 
  private:
   /// `keys` is nullptr if the options leave the event out.
@@ -125,6 +127,7 @@ class ChangeSearch {
     Result<void> done;
     const auto gaps = reader_.each_page(interest, from, to, [&](const model::EventPage& page, LogTime time) {
       for (const model::DurableEvent& event : page.events) {
+        has_seen_events_ = true;
         const auto keys = keys_for(event);
         done = keys ? visit(event, is_wanted(event, *keys) ? &*keys : nullptr) : fail(keys.error());
         if (!done) return false;
@@ -160,6 +163,7 @@ class ChangeSearch {
   const Index to_;
   EventTypes types_;
   std::vector<std::string> gaps_;
+  bool has_seen_events_ = false;
 };
 
 /// Describes the deeds that are no events. Returns the tables and topics of the others.
@@ -205,6 +209,8 @@ int log_archive(const std::string& archive, const ChangeWords& words, std::optio
                                                      : search.print_last(last.value_or(100));
   if (!done) return refuse(done.error());
   for (const std::string& gap : search.gaps()) refuse({Errc::damaged, gap});
+  if (!words.table.empty() && !search.has_seen_events())
+    print(stderr, fmt::format("None of the searched entries changes a table named {}.\n", in_quotes(words.table)));
   print_reach(*reader);
   if (words.since && reader->first() > Index{1} && reader->first_since(*words.since) == reader->first())
     print(stderr, "warning: the archive may begin later than --since, and lacks the changes before its first entry\n");

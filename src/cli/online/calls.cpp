@@ -1,5 +1,6 @@
 #include "cli/online/calls.hpp"
 
+#include <algorithm>
 #include <filesystem>
 
 #include <fmt/format.h>
@@ -68,6 +69,22 @@ Result<model::Functions> functions_at(Client& client, std::string_view what) {
   if (functions || functions.error() != Errc::version_unsupported) return functions;
   return fail(Errc::version_unsupported,
               fmt::format("{} only with a member of version 1.1 or newer: {}", what, functions.error().message()));
+}
+
+Error with_known_names(const Error& error, const model::Functions& functions, std::string_view name, bool is_query) {
+  const auto has_name = [name](const std::vector<model::Function>& list) {
+    return std::ranges::count(list, name, &model::Function::name) > 0;
+  };
+  const std::vector<model::Function>& wanted = is_query ? functions.queries : functions.commands;
+  if (error != Errc::unknown_command || has_name(wanted)) return error;
+  if (has_name(is_query ? functions.commands : functions.queries)) {
+    return {Errc::unknown_command, fmt::format("{} is a {}. Run it with `flotilla {}`", name,
+                                               is_query ? "command" : "query", is_query ? "call" : "query")};
+  }
+  std::string names;
+  for (const model::Function& function : wanted) names += (names.empty() ? "" : ", ") + function.name;
+  if (names.empty()) return error;
+  return {Errc::unknown_command, fmt::format("{}. You may run: {}", error.message(), names)};
 }
 
 }  // namespace flotilla::cli

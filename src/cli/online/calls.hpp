@@ -17,4 +17,7 @@ void add_name_and_arguments(CLI::App& verb, const std::string& kind, bool is_req
 /// As model::functions_of(). If the member is too old, the error begins with `what`, such as "queries work".
 Result<model::Functions> functions_at(Client& client, std::string_view what);
 
+/// If `error` is about a name that the member lacks, the result says what the user may have meant.
+Error with_known_names(const Error& error, const model::Functions& functions, std::string_view name, bool is_query);
+
 }  // namespace flotilla::cli

@@ -148,7 +148,7 @@ int run_call(const DataWords& words) {
   const auto arguments = model::arguments_from_words(command, words.arguments);
   if (!arguments) return refuse(arguments.error());
   const auto result = run_command(*client, words, words.key, *arguments);
-  if (!result) return refuse(result.error());
+  if (!result) return refuse(with_known_names(result.error(), *functions, words.key, false));
   if (!words.typed && !words.readable) {
     print_result(words, words.raw ? *result : encoding::result_with_own_texts(command.result_meaning, *result),
                  command.is_typed);
@@ -180,6 +180,14 @@ int missing(const DataWords& words, bool is_recorded = false) {
                                                    : "")));
 }
 
+/// A plain table that does not exist reads as an empty one, which would hide a misspelled name.
+void remark_if_no_table(const DataWords& words, Client& client) {
+  const auto any = client.read(words.table, {.count_max = 0, .consistency = words.consistency()});
+  if (!any || any->more) return;
+  if (const auto names = client.tables(words.consistency()); names && std::ranges::count(*names, words.table) == 0)
+    print(stderr, fmt::format("There is no table {}. `flotilla ls` lists the tables.\n", in_quotes(words.table)));
+}
+
 int get_recorded(const DataWords& words, Client& client, const model::RecordedTable& table) {
   const auto range = table.select(words.key);
   if (!range) return refuse(range.error());
@@ -208,7 +216,11 @@ int run_get(const DataWords& words) {
   if (!key) return refuse(key.error());
   const auto value = client->get(words.table, *key, words.consistency());
   if (!value) return refuse(value.error());
-  if (!*value) return missing(words);
+  if (!*value) {
+    const int exit = missing(words);
+    remark_if_no_table(words, *client);
+    return exit;
+  }
   print_value(words, **value);
   return Exit::done;
 }
@@ -276,6 +288,7 @@ int run_ls(const DataWords& words) {
       if (!line) return refuse(line.error());
       print(stdout, *line);
     }
+    if (page->rows.empty() && !*types) remark_if_no_table(words, *client);
     left -= std::min(left, page->rows.size());
     if (!page->more || page->rows.empty()) return Exit::done;
     if (left == 0) break;

@@ -101,7 +101,9 @@ int run_query(const QueryWords& words) {
   if (!arguments) return refuse(arguments.error());
   const model::QueryOptions options{.consistency = words.local ? Consistency::local : Consistency::linearizable};
   if (words.watch && is_listed) return follow_query(words, *client, query, std::move(*arguments), options);
-  return print_answer(words, query, client->query(query.name, *arguments, options));
+  const auto answer = client->query(query.name, *arguments, options);
+  if (!answer) return refuse(with_known_names(answer.error(), *functions, words.name, true));
+  return print_answer(words, query, answer);
 }
 
 }  // namespace

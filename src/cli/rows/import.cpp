@@ -124,6 +124,7 @@ int run_load(LoadWords& words) {
   }
   const bool is_lmdb = words.file != "-" && state::is_lmdb(words.file);
   if (is_lmdb) words.manner.unit = "pair";
+  words.manner.numbers_rows = words.reading.first_number.has_value();
   RowLoader loader(*client, *kinds, words.manner);
   const auto loaded =
       (is_lmdb ? load_lmdb : load_text)(words, *kinds, loader).and_then([&] { return loader.finish(); });

@@ -50,6 +50,13 @@ tl::unexpected<Error> RowLoader::taken(const Pending& row) const {
   const std::string key = recorded != nullptr
                               ? json_of_value(recorded->key_type(), row.key, detail::JsonStyle::readable).value_or("")
                               : in_quotes(row.key);
+  if (manner_.numbers_rows) {
+    return at_line(
+        row.after.line,
+        fmt::format(
+            "the key {} is already in the table {}. To append the rows, give --number-from a number above all its keys",
+            key, in_quotes(row.target->table)));
+  }
   return at_line(
       row.after.line,
       fmt::format(

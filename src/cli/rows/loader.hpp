@@ -26,6 +26,7 @@ class RowLoader {
     bool replaces = false;
     bool restarts = false;
     bool only_checks = false;
+    bool numbers_rows = false;  ///< so an equal key does not mean the same row
     std::string unit = "line";  ///< what Row::line counts
   };
   struct Position {
