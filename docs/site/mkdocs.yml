@@ -31,16 +31,18 @@ nav:
           - docs/queries.md
           - docs/sql.md
           - docs/consumers.md
-          - docs/tokens.md
-          - docs/services.md
           - docs/testing.md
-          - docs/c.md
-          - docs/python.md
-          - docs/typescript.md
-          - docs/websocket.md
           - docs/migrating.md
+      - Clients and languages:
+          - docs/services.md
+          - docs/routes.md
+          - docs/tokens.md
+          - docs/typescript.md
+          - docs/python.md
+          - docs/c.md
       - Operating:
           - docs/operate.md
+          - docs/console.md
           - docs/kubernetes.md
           - docs/proxies.md
           - SECURITY.md
@@ -59,8 +61,7 @@ nav:
       - docs/api.md
       - docs/cli.md
       - docs/http.md
-      - docs/routes.md
-      - docs/console.md
+      - docs/websocket.md
       - docs/values.md
       - docs/redis.md
       - docs/guarantees.md
