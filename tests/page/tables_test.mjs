@@ -259,6 +259,12 @@ test('a slow answer does not replace a newer one', async () => {
   await shows(people, row(1), [2]);
   await statement.release();
   await shows(people, row(1), [2]);
+  const alerts = await people.evaluateHandle(() => {
+    const seen = [];
+    const look = () => seen.push(...Array.from(document.querySelectorAll('p.failure'), (one) => one.textContent));
+    new MutationObserver(look).observe(document.body, { childList: true, subtree: true });
+    return seen;
+  });
   for (const pattern of [/\/schema\?/, /\/tables\/people\?/]) {
     const slow = await holdNext(people, pattern);
     await people.goto(`${people.member.url}#tables?name=people`);
@@ -267,6 +273,7 @@ test('a slow answer does not replace a newer one', async () => {
     await slow.release();
     await shows(people, headings, ['key', 'head']);
   }
+  assert.deepEqual(await alerts.jsonValue(), []);
 });
 
 test('a named token is told which permission it lacks', async () => {

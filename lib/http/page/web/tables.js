@@ -134,7 +134,7 @@ export async function tablesView(wanted, catalog, signal) {
   const local = () => !view.local && link({ ...view, local: 'yes' }, 'Read this member’s copy, which needs no leader.');
   const rows = el('div', { id: 'rows', ariaBusy: 'true' }, note('Waiting for the rows. ', local()));
   const loaded = pageOf(table, view, signal)
-    .catch((error) => [failure(error.message), error.status >= 500 && note(local())])
+    .catch((error) => !signal.aborted && [failure(error.message), error.status >= 500 && note(local())])
     .then((page) => {
       fill(rows, page).ariaBusy = null;
     });
