@@ -445,6 +445,11 @@ void DbImpl::transfer_leadership() {
 void DbImpl::finish_calls(const Error& why) {
   using namespace std::chrono_literals;
   if (!port_) return;
+  if (handler_jobs_) {  // first, because a handler may have further commands to run
+    handler_jobs_->refuse_jobs();
+    const auto end = std::chrono::steady_clock::now() + 1s;
+    while (handler_jobs_->runs_jobs() && std::chrono::steady_clock::now() < end) std::this_thread::sleep_for(1ms);
+  }
   member_->refuse_commands(why);
   const auto deadline = std::chrono::steady_clock::now() + 1s;
   while (member_->has_calls() && std::chrono::steady_clock::now() < deadline) std::this_thread::sleep_for(1ms);

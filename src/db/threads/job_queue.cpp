@@ -80,14 +80,25 @@ std::optional<Error> JobQueue::make_room_for(const Job& job) {
   return std::nullopt;
 }
 
-void JobQueue::stop() {
+void JobQueue::refuse_jobs() {
   Lock lock(mutex_);
   stopped_ = true;
   const std::list<Job> waiting = std::exchange(waiting_, {});
-  const std::vector<detail::Thread> threads = std::exchange(threads_, {});
   lock.unlock();
   changed_.notify_all();
   for (const Job& job : waiting) end_job(job, queue_stopped());
+}
+
+bool JobQueue::runs_jobs() {
+  const Lock lock(mutex_);
+  return reads_ > 0 || scans_;
+}
+
+void JobQueue::stop() {
+  refuse_jobs();
+  Lock lock(mutex_);
+  const std::vector<detail::Thread> threads = std::exchange(threads_, {});
+  lock.unlock();  // before they are joined
 }
 
 bool JobQueue::can_begin(const Job& job) const {

@@ -77,7 +77,10 @@ class JobQueue {
   /// Requires: no job has been submitted.
   void set_limits(std::size_t reads_max, std::size_t waiting_max);
   void submit(Job job);
-  /// Ends the jobs that wait, refuses later ones, and waits for those that run. Requires: the caller is not a job.
+  /// Ends the jobs that wait, and refuses later ones.
+  void refuse_jobs();
+  bool runs_jobs();
+  /// Does what refuse_jobs() does, and waits for those that run. Requires: the caller is not a job.
   void stop();
   bool is_stopped() const { return stopped_; }
   /// Whether the caller runs on one of its threads.

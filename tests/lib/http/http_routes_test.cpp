@@ -2,6 +2,7 @@
 #include <list>
 #include <set>
 #include <stdexcept>
+#include <thread>
 
 #include "flotilla/model/sign_ins.hpp"
 #include "flotilla/replay.hpp"
@@ -374,6 +375,23 @@ TEST_CASE("routes: close() waits for a handler, whose calls fail meanwhile") {
   CHECK(closed.wait_for(100ms) == std::future_status::timeout);
   gate.open();
   CHECK(closed.get());
+}
+
+TEST_CASE("routes: close() starts no handler for a request that still waits") {
+  std::atomic<int> runs = 0;
+  web::Routes routes;
+  routes.threads_max = 1;
+  routes.post("/api/work", web::anyone, [&runs](Request& request) {
+    ++runs;
+    while (request.as_application().try_call(nothing())) std::this_thread::sleep_for(5ms);
+  });
+  Site site(routes);
+  const shop::Connection one(site, "POST", "/api/work");
+  const shop::Connection other(site, "POST", "/api/work");
+  REQUIRE(eventually([&] { return runs > 0; }));
+  expect(site.brief("GET", "/healthz"), "200");
+  CHECK(site.db().close());
+  CHECK(runs == 1);
 }
 
 TEST_CASE("routes: malformed and conflicting ones are refused before a member starts") {
