@@ -127,7 +127,7 @@ class Conduit(unittest.TestCase):
 
     def test_users_do_not_notice_a_killed_leader(self):
         self.publish(self.ann, "A")
-        leader = re.search(r"(?m)^leader (\S+)", self.cluster.run("status", "--wait"))[1]
+        leader = re.findall(r"(?m)^leader (\S+)", self.cluster.run("status", "--wait"))[-1]
         Conduit.member = next(address for address in self.cluster.addresses if address != leader)
         self.cluster.kill(leader)
         self.publish(self.ann, "B")
