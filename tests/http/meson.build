@@ -12,7 +12,7 @@ test('watchers', executable('test_watchers', 'watchers_test.cpp', dependencies: 
 test('page', find_program('../page/run.sh'),
   env: program + {'DECLARED_TABLES': declared_tables.full_path(), 'AUCTION': ladder['auction'].full_path()},
   depends: [flotilla_program, declared_tables, ladder['auction']], suite: 'release', timeout: 900, is_parallel: false, priority: -1)
-foreach name, file : {'typescript_client': 'remote_test.mjs', 'proxy': 'proxy_test.mjs'}
-  test(name, find_program('../typescript/run.sh'), args: file, env: program + {'AUCTION': ladder['auction'].full_path()},
-    depends: [flotilla_program, ladder['auction']], suite: 'release', timeout: 300)
-endforeach
+test('typescript_client', find_program('../typescript/run.sh'), args: 'remote_test.mjs', env: program + {'AUCTION': ladder['auction'].full_path()},
+  depends: [flotilla_program, ladder['auction']], suite: 'release', timeout: 300)
+test('proxy', find_program('../typescript/run.sh'), args: 'proxy_test.mjs', env: program + {'AUCTION': ladder['auction'].full_path()},
+  depends: [flotilla_program, ladder['auction']], suite: 'release', timeout: 300)
