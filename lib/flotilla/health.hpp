@@ -73,6 +73,8 @@ struct Health {
   /// The steps of the stored schema that are not done, as the leader reports them. A failed one is also among the problems.
   std::vector<Status::Step> steps = {};
   std::vector<Problem> notes = {};  ///< what does not affect `condition`: steps that run or are pending, and advice
+  /// Addresses that were asked and are not in the configuration, where a member runs that belongs to no cluster yet.
+  std::vector<Address> newcomers = {};
 };
 
 /// Judges what the members have said. Ask all members of the cluster at about the same time.

@@ -68,6 +68,7 @@ void Assessment::add(const MemberInfo& info) {
 }
 
 void Assessment::add_unlisted(const MemberAnswer& answer, const Status& other) {
+  if (other.members.empty()) health.newcomers.push_back(answer.address);
   if (is_in_another_cluster(other)) {
     health.outsiders.push_back(answer.address);
     const auto is_known = [&](const MemberAnswer& one) {

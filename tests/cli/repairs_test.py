@@ -180,6 +180,19 @@ class Repairs(ProgramCase):
         self.assertIn('After 1 s', ran.stderr)
         self.assertIn('Default: 120', ' '.join(self.program.run('status', '--help').split()))
 
+    def test_status_waits_for_a_named_member_that_has_yet_to_join(self):
+        first = self.member('first')
+        late = self.enterContext(Member(self.program, self.files / 'late', '--join', '127.0.0.1:1'))
+        wait_until('it runs', late.serves)
+        both = f'{first.address},{late.address}'
+        self.assertEqual(self.program.attempt('status', '--wait', '--timeout', 1, '-c', both).returncode, 3)
+        late.close()
+        late.options = ('--join', first.address)
+        late.start(self.program)
+        wait_until('it runs', late.serves)
+        self.assertIn(late.address, self.program.attempt('status', '--wait', '-c', both).stdout)
+        self.assertEqual(len(first.status()['members']), 2)
+
     def test_large_entries_do_not_make_the_log_of_a_small_database_huge(self):
         member = self.member('blobs', '--trailing-entries', '100')
         for _ in range(40):

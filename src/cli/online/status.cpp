@@ -29,7 +29,7 @@ It also shows the steps of `flotilla migrate` that run or are pending. Only a fa
 makes the cluster degraded.
 
 --wait ends when all members are up, connected and ready, and have applied the commands up to that moment, and no change
-of the voters is unfinished. It may print earlier states before the final one. It does not wait for a new member that has not yet asked to join.
+of the voters is unfinished. It may print earlier states before the final one. It waits for a member that has yet to join only if -c names it and it answers.
 
 JSON has the names condition, summary, voters, working, needed, may_fail, cluster_id, leader, problems and notes (what, next), steps and members. Each
 member has address, node_id, voter, works, behind, and status and metrics as in flotilla/status.hpp and
@@ -164,7 +164,7 @@ bool misses(const MemberHealth& member, const MemberHealth& other) {
 
 /// Whether all members work, and none is far behind. A disk that fills up does not matter here.
 bool all_work(const Health& health) {
-  return health.condition != Condition::unavailable && !unfinished_change(health.members) &&
+  return health.condition != Condition::unavailable && !unfinished_change(health.members) && health.newcomers.empty() &&
          std::all_of(health.members.begin(), health.members.end(), [&health](const MemberHealth& member) {
            constexpr std::uint64_t behind_max = 10'000;
            if (!member.works || member.info.joining || member.behind.value_or(0) > behind_max) return false;
@@ -182,6 +182,7 @@ int give_up(double seconds, const Health& health) {
                                     "connecting or catching up, repeat this with a longer --timeout.",
                                     seconds, health.problems.empty() ? "" : " The status above says what is missing."),
                         ""));
+  for (const Address& address : health.newcomers) print(stderr, fmt::format("{} has not joined.\n", address));
   for (const MemberHealth& member : health.members) {
     const auto missed = std::ranges::find_if(health.members, [&](const auto& other) { return misses(member, other); });
     if (missed == health.members.end()) continue;
