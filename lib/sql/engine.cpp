@@ -178,7 +178,8 @@ class Engine {
     const auto samples =
         prepared.reads_json ? samples_for(session_.run->txn, prepared) : std::vector<std::string_view>();
     std::uint64_t hash = 1;
-    for (const Value& value : request.parameters) hash = 7 * hash + value.index();
+    for (const Value& value : request.parameters)
+      hash = 7 * hash + (is_json_array(value) ? std::variant_size_v<Value> : value.index());
     for (const std::string_view sample : samples) hash = 7 * hash + std::hash<std::string_view>()(sample);
     if (std::exchange(prepared.reviewed_for, hash) == hash) return;
     std::vector<const Relation*> relations;

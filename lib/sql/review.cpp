@@ -118,6 +118,7 @@ class Review {
     if (sign.is("collate")) return next(), left.has_collation = true, left.notated = nullptr, left;
     if (sign.is("in")) {
       const bool has_select = token(1).is("select with values (");
+      if (token(2).is(")")) check_only_item(token(1));
       const std::vector<Operand> items = list_in_parentheses();
       if (!has_select) compare(left, items, false);
       if (has_select && items.size() == 1 && !around_.has_union) note(mistake_in_comparison(left, items[0], false));
@@ -129,6 +130,16 @@ class Review {
     if (sign.is("= == <> != is between < <= > >=")) compare(left, right, sign.is("between < <= > >="));
     if (sign.is("+ - * / % & | << >>")) note(mistake_in_arithmetic(left)), note(mistake_in_arithmetic(right[0]));
     return sign.is("->>") ? field_of(left, right[0]) : Operand{sign.is("|| ->") ? Type::text : Type::number};
+  }
+
+  /// An array arrives as a text. Anywhere else, that text may be what the caller looks for.
+  void check_only_item(const Token& item) {
+    if (item.parameter == 0 || item.parameter > around_.parameters.size()) return;
+    if (!is_json_array(around_.parameters[item.parameter - 1])) return;
+    note(
+        fmt::format("IN ({0}) would take the array as one text. Write IN (SELECT value FROM json_each({0})) for its "
+                    "elements, or = {0} for that text",
+                    around_.wording.substr(item.begin, item.end - item.begin)));
   }
 
   void compare(const Operand& left, const std::vector<Operand>& others, bool is_about_order) {
@@ -255,6 +266,11 @@ void add_fields(std::string_view sample, Meanings& fields) {
 }
 
 }  // namespace
+
+bool is_json_array(const Value& parameter) {
+  const auto* const text = std::get_if<std::string>(&parameter);
+  return text != nullptr && text->starts_with('[') && encoding::JsonView::parse(*text);
+}
 
 std::string reviewed(std::string_view wording, std::span<const Relation* const> relations,
                      std::span<const Value> parameters, std::span<const std::string_view> samples) try {

@@ -16,6 +16,9 @@ namespace flotilla::sql {
 /// Takes the name of a notation and a value, and returns Notation::sort_key().
 inline constexpr const char* sort_key_function = "flotilla_sort_key";
 
+/// Whether a parameter is the text of a JSON array. A review depends only on this, and on the type.
+bool is_json_array(const Value& parameter);
+
 /// Throws if the statement has a mistake. Returns it with that function around the operands that have lost their collation.
 /// `samples` are values of its plain tables, whose JSON tells which fields are strings.
 std::string reviewed(std::string_view wording, std::span<const Relation* const> relations,

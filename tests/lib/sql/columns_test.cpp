@@ -92,6 +92,17 @@ TEST_CASE_FIXTURE(Shop, "sql: values keep their types through functions, aliases
   CHECK_SAYS(sql::run(txn, larger, {"0.30"}), "CAST(:least AS NUMERIC)");
 }
 
+TEST_CASE_FIXTURE(Shop, "sql: an array is not taken for the only item of IN") {
+  const std::string start = "SELECT key FROM orders WHERE ";
+  const std::string names = R"(["bob","nobody"])";
+  CHECK(ask(txn, start + "seller IN (?)", {"bob"}) == "[4]");
+  CHECK(ask(txn, start + "seller IN (?)", {"[bob]"}).empty());
+  CHECK_SAYS(sql::run(txn, start + "seller IN (?)", {names}), "IN (SELECT value FROM json_each(?))");
+  CHECK_SAYS(sql::run(txn, start + "key NOT IN (:keys)", {"[1,2]"}), "json_each(:keys)");
+  CHECK(ask(txn, start + "seller IN (SELECT value FROM json_each(?))", {names}) == "[4]");
+  CHECK(ask(txn, start + "seller = ?", {names}).empty());
+}
+
 TEST_CASE_FIXTURE(Shop, "sql: a decimal with more digits than a double has is never rounded") {
   REQUIRE_OK(bench.run([](WriteTxn& write) {
     orders(write).put(5, {.total = Money::from_units(123'456'789'012'345'678)});
