@@ -23,16 +23,23 @@ Bytes encoded_text(const detail::TypeTree& type, std::string_view name, std::str
   if (scalar.kind() == encoding::Scalar::Kind::none)
     return accepted(encoding::encode_word(type, text, {.subject = subject(), .needs_names = true}));
   ValueWriter out;
-  if (const Result<void> read = scalar.read(text, out); !read) refuse(400, subject() + ' ' + read.error().message());
+  if (const Result<void> read = scalar.read(text, out); !read) {
+    const char* const hint =
+        text.find(' ') != std::string_view::npos ? ". In a URL, `+` is a space: write it as %2B" : "";
+    refuse(400, subject() + ' ' + read.error().message() + hint);
+  }
   return out.take();
 }
 
 /// The database takes an empty caller for the application, so only this check limits a visitor.
 Result<void> check_visitor(const http::Visit& visit, const model::Permission& wanted) {
   if (!visit.is_visitor() || visit.application.allows_visitors(wanted)) return {};
+  const bool ignores_tokens = visit.endpoint->access.audience() == detail::Audience::anyone;
   return fail(Errc::invalid_argument,
-              fmt::format("{} needs a sign-in, because the program has not passed it to Routes::allow_visitors()",
-                          http::json(wanted.name)),
+              fmt::format("the program has not passed {} to Routes::allow_visitors(), {}", http::json(wanted.name),
+                          ignores_tokens ? "and this route ignores tokens, because it is for web::anyone. With "
+                                           "web::optional_sign_in(), it would take them"
+                                         : "so it needs a sign-in"),
               detail::Cause::unknown_token);
 }
 
@@ -47,6 +54,7 @@ Result<std::string> request_id_of(http::Visit& visit, std::string_view command) 
   ValueWriter all;
   all.text(key);
   all.text(visit.caller.name());
+  all.text(visit.endpoint->name());
   all.text(command);
   all.natural(visit.calls[std::string(command)]++);
   if (visit.is_visitor()) {

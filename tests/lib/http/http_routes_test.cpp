@@ -79,7 +79,10 @@ TEST_CASE("routes: a request reaches the most specific route, with typed paramet
   routes.get("/api/n/new", web::anyone, hello).remove("/api/n/{id}", web::anyone, [](Request&) {});
   routes.get("/api/a/b/{text}", web::anyone,
              [](Request& request) { return request.path("text") + request.parameter("q"); });
+  routes.get("/api/time", web::anyone, [](Request& request) { return request.parameter<LogTime>("t"); });
   Site site(routes);
+  expect(site.brief("GET", "/api/time?t=2026-01-01T02:00:00+02:00"), "400", "%2B");
+  expect(site.brief("GET", "/api/time?t=2026-01-01T02:00:00%2B02:00"), "200", "2026-01-01T00:00:00");
   CHECK(site.brief("GET", "/api/n/7") == "200 [7,20,null]");
   CHECK(site.brief("GET", "/api/n/7?limit=-3&mood=cross&other=1") == R"(200 [7,-3,"cross"])");
   CHECK(site.brief("GET", "/api/n/new") == "200 hello");
@@ -170,6 +173,7 @@ TEST_CASE("routes: calls have the rights of the client, and a public route opens
   routes.allow_visitors(shop::whoami);
   routes.post("/api/who", maybe, [](Request& request) { return request.call(shop::whoami()); });
   routes.post("/api/add", maybe, [](Request& request) { return request.try_call(add(1, 2)); });
+  routes.put("/api/count", web::anyone, [](Request& request) { return request.call(count_up()); });
   routes.get("/api/letters", maybe, [](Request& request) { return request.query(shop::letters(2)); });
   routes.get("/api/own", maybe, [](Request& request) {
     return request.as_application().query(shop::letters(request.as_application().call(add(1, 2))));
@@ -179,6 +183,7 @@ TEST_CASE("routes: calls have the rights of the client, and a public route opens
   const std::string alice = bearer(site.sign_in("alice"));
   expect(site.brief("POST", "/api/add"), "401", "allow_visitors");
   expect(site.brief("GET", "/api/letters"), "401", "allow_visitors");
+  expect(site.brief("PUT", "/api/count", alice), "401", "ignores tokens");
   expect(site.brief("POST", "/api/add", alice), "403");
   expect(site.brief("GET", "/api/letters", alice), "403");
   CHECK(site.brief("GET", "/api/own", alice) == R"(200 "xxx")");
@@ -207,6 +212,7 @@ TEST_CASE("routes: an Idempotency-Key covers each command, and belongs to its cl
   routes.allow_visitors(count_up).post("/api/count", web::optional_sign_in("web"), [](Request& request) {
     return std::vector{request.call(count_up()), request.call(count_up()), request.as_application().call(count_up())};
   });
+  routes.put("/api/count", web::signed_in("web"), [](Request& request) { return request.call(count_up()); });
   Site site(routes);
   const std::string key = "Idempotency-Key: k\r\n";
   CHECK(site.db().call(count_up(), {.request_id = "k"}).value() == 1);
@@ -218,6 +224,7 @@ TEST_CASE("routes: an Idempotency-Key covers each command, and belongs to its cl
   }
   expect(site.brief("POST", "/api/count", key + key), "400", "Idempotency-Key");
   CHECK(site.brief("POST", "/api/count") == "200 [14,15,16]");
+  CHECK(site.brief("PUT", "/api/count", key + bearer(site.sign_in("alice"))) == "200 17");
 }
 
 TEST_CASE("routes: a follower that lags answers with old data only if the client of a GET asks for that") {
