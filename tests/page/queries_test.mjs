@@ -98,6 +98,21 @@ test('a live query follows the commands, also after its member has restarted, un
   await says(page, '#outcome', /^The result/);
 });
 
+test('a frozen member ends the claim that a result is live, and the wait for a view', async (t) => {
+  await page.getByLabel('Follow live').check();
+  await says(page, '#outcome', /^Live/);
+  const other = await open(member, desktop, { token: auction.tokens.member });
+  t.after(() => member.process.kill('SIGCONT'));
+  member.process.kill('SIGSTOP');
+  await Promise.all([page.getByText('Disconnected, so').waitFor(), press(other, 'Schema')]);
+  await says(other, '#view', /does not answer/);
+  member.process.kill('SIGCONT');
+  await says(page, '#outcome', /^Live/);
+  await press(other, 'Try again');
+  await says(other, '#view', /by_open/);
+  await other.close();
+});
+
 test('a token that may not administer sees its own tables and queries, until it is revoked', async () => {
   const token = await auction.admit('carol', '--query', 'board', '--query', 'my_bids', '--read', 'lots');
   const pages = await Promise.all([desktop, ['narrow', 'dark']].map((look) => open(member, look, { token })));

@@ -26,9 +26,10 @@ Reply console_file(std::string_view name) {
 
 Reply console_caller(const Exchange& exchange, const ReadTxn& txn) {
   const bool may_run_sql = exchange.caller.check(txn, {model::Permission::Kind::query, detail::sql_query}).has_value();
-  return make_reply(beast::status::ok, "application/json",
-                    fmt::format(R"({{"name":{},"sql":{},"request_memory_ms":{}}})", json(exchange.caller.name()),
-                                may_run_sql, detail::request_memory_of(exchange.db).count()));
+  return make_reply(
+      beast::status::ok, "application/json",
+      fmt::format(R"({{"name":{},"sql":{},"request_memory_ms":{},"heartbeat_ms":{}}})", json(exchange.caller.name()),
+                  may_run_sql, detail::request_memory_of(exchange.db).count(), exchange.options.heartbeat.count()));
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 // What the caller may use: tables, queries and commands, and the lists to choose from them.
 import { link } from './address.js';
 import { el } from './elements.js';
-import { ask } from './requests.js';
+import { answerMs, ask } from './requests.js';
 import { parseType, textType } from './types.js';
 import { showText, sign } from './values.js';
 
@@ -45,7 +45,8 @@ function functionOf({ name, typed, meanings, ...stored }) {
 }
 
 /// Needs no leader.
-export async function loadCatalog(signal) {
+export async function loadCatalog(end) {
+  const signal = AbortSignal.any([end, AbortSignal.timeout(answerMs)]);
   const caller = await ask('/status/caller', { signal }); // alone, so that a browser asks only once for another token
   const [schema, stored] = await Promise.all(
     ['/schema', '/tables'].map((path) => ask(`${path}?consistency=local`, { signal })),

@@ -493,7 +493,7 @@ export function updateStatus() {
     listening = seen.status = null;
   } else if (!listening && !seen.refusal) {
     listening = new AbortController();
-    follow('/status/events', { signal: listening.signal }, hear).catch((error) => {
+    follow('/status/events', { signal: listening.signal, heartbeatMs: silence_ms }, hear).catch((error) => {
       if (!(error instanceof Refusal)) throw error;
       refuse(error);
     });

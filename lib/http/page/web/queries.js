@@ -21,6 +21,7 @@ export function queriesView(view, catalog, signal) {
       showResult(result, query.result ?? textType),
       fill(json, el('summary', 'JSON'), el('pre', showJson(result, true))),
     ],
+    catalog.caller,
     signal,
   );
   const run = () =>

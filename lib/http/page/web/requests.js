@@ -1,6 +1,9 @@
 // Requests to the member that has served the page.
 import { parseExactly } from './json.js';
 
+export const answerMs = 10e3; // for a request that needs no leader
+const overdueMs = 3e3;
+
 export class Refusal extends Error {
   constructor(status, message) {
     super(message);
@@ -29,16 +32,24 @@ export function pathOf(kind, name) {
   return `/${kind}/${encodeURIComponent(name)}`;
 }
 
-// Calls `hear` with the name and the data of each server-sent event, and with 'lost' before it reconnects. Unlike an EventSource,
-// it can POST, and throws the reason if the member refuses the request.
-export async function follow(path, request, hear) {
+// Calls `hear` with the name and the data of each server-sent event, and with 'lost' before it reconnects. Unlike an
+// EventSource, it can POST, throws the reason if the member refuses the request, and leaves a stream whose heartbeat
+// is overdue.
+export async function follow(path, { heartbeatMs, ...request }, hear) {
   const headers = {};
-  while (!request.signal?.aborted) {
-    const answer = await send(path, { ...request, headers }).catch((error) => {
+  while (!request.signal.aborted) {
+    const silence = new AbortController();
+    const within = (ms, promise) => {
+      const timer = setTimeout(() => silence.abort(), Math.min(ms, 2 ** 31 - 1));
+      return promise.finally(() => clearTimeout(timer));
+    };
+    const signal = AbortSignal.any([request.signal, silence.signal]);
+    const answer = await within(answerMs, send(path, { ...request, headers, signal })).catch((error) => {
       if (error.status < 500) throw error;
     });
     const reader = answer?.body.pipeThrough(new TextDecoderStream()).getReader();
-    for (let rest = '', piece; (piece = await reader?.read().catch(() => null))?.value !== undefined;) {
+    const read = () => reader && within(heartbeatMs + overdueMs, reader.read()).catch(() => null);
+    for (let rest = '', piece; (piece = await read())?.value !== undefined;) {
       const events = (rest + piece.value).split('\n\n');
       rest = events.pop();
       for (const event of events) {
@@ -48,10 +59,10 @@ export async function follow(path, request, hear) {
             .find((line) => line.startsWith(`${name}: `))
             ?.slice(name.length + 2);
         if (field('id')) headers['Last-Event-ID'] = field('id');
-        if (field('event') && !request.signal?.aborted) hear(field('event'), field('data'));
+        if (field('event') && !request.signal.aborted) hear(field('event'), field('data'));
       }
     }
-    if (!request.signal?.aborted) hear('lost');
+    if (!request.signal.aborted) hear('lost');
     await new Promise((again) => setTimeout(again, 1000));
   }
 }

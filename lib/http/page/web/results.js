@@ -27,10 +27,12 @@ export class Answer {
   #result = el('div', { id: 'result' });
   #running;
   #show;
+  #heartbeatMs;
   element = el('div', { id: 'answer' }, this.#outcome, this.#result);
 
   /// `show` turns a result into elements. `signal` ends the last run.
-  constructor(show, signal) {
+  constructor(show, caller, signal) {
+    this.#heartbeatMs = caller.heartbeat_ms;
     this.#show = show;
     signal.addEventListener('abort', () => this.#running?.abort());
   }
@@ -59,7 +61,7 @@ export class Answer {
       const { path, body } = prepare();
       const request = { method: 'POST', body, signal };
       this.say('stale', 'Waiting for the result.');
-      if (isLive) await follow(`${path}&watch`, request, hear);
+      if (isLive) await follow(`${path}&watch`, { ...request, heartbeatMs: this.#heartbeatMs }, hear);
       else take(await askExactly(path, request));
     } catch (error) {
       if (!signal.aborted) this.say('failed', error.message);

@@ -32,7 +32,7 @@ export function sqlView(view, { caller, tables }, signal) {
     { id: 'statement', ariaLabel: 'Statement', placeholder: 'SELECT * FROM flotilla_tables', value },
     (event) => event.ctrlKey || event.metaKey,
   );
-  const answer = new Answer(showRows, signal);
+  const answer = new Answer(showRows, caller, signal);
   const run = () =>
     answer.run(() => {
       const statement = (editor.value ||= editor.placeholder);
@@ -45,7 +45,7 @@ export function sqlView(view, { caller, tables }, signal) {
   return [
     chooser(
       'Tables',
-      tables.filter(({ isInternal }) => !isInternal),
+      tables.filter(({ isInternal }) => !isInternal).map(({ name }) => ({ name })),
       undefined,
       selectAll,
     ),
