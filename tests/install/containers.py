@@ -248,6 +248,9 @@ def bad_values_are_refused():
     for value in ("image=", "program=a b", "replicas=1", "replicas=4", "replica=3", "storage=20", "spread=no",
                   "hosts={example:80}", "resources.requests.memory=512m", "args={--cluster=a:1}", "args={--join,a:1}"):
         assert re.match(r"\w+", value)[0] in refusal(*deploy("bad", value)), value
+    render = [*helm, "template", chart, "--set=image=example"]
+    assert "at least the request, 1Gi" in refusal(*render, "--set=resources.limits.memory=1G")
+    run(*render, "--set=resources.limits.memory=1024Mi")
     for release in "1st", "a.b", "a" * 44:
         assert "the name of a release" in refusal(*deploy(release))
 
