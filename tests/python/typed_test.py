@@ -60,7 +60,8 @@ VALUES = [
     ("Order", Order("bolt", [Point(1, 2)]), '{"places": [[1, 2]], "item": "bolt", "note": null}'),
 ]
 WRONG = [(int, 1.5), (int, True), (int, 2**63), (int, None), (int, "many"), (bool, 1), (str, 21), (float, "NaN"),
-         (Decimal, 0.1), (Decimal, "NaN"), (Decimal, "1E+999999999"), (date, "2026-02-31"), (datetime, 2**62),
+         (Decimal, 0.1), (Decimal, "NaN"), (Decimal, "1E+999999999"), (date, "2026-02-31"), (datetime, 1767000000),
+         (datetime, "1767000000"), (datetime, "0000-01-01"), (timedelta, 90), (timedelta, "90"),
          (Color, "green"), (Level, 2), (Literal["a"], "b"), (list[int], [1, "x"]), (Order, {"item": "bolt"}),
          (Order, {"item": "bolt", "places": [], "nose": ""}), (str, b"\xff"), (dict[str, int], [[b"\xff", 1]])]
 
@@ -123,6 +124,10 @@ class Typed(ServingCase):
             with self.fails("command_failed", "has returned"):
                 db.command(str(at), at)
         self.assertIsNone(db.get("t", "k"))
+
+    def test_a_dict_may_look_like_the_json_of_bytes(self):
+        self.add_echoes([(list[dict[str, str]],)])
+        self.assertEqual(self.open().command("0", [{"base64": "YWJj"}]), [{"base64": "YWJj"}])
 
     def test_the_openapi_document_has_the_types(self):
         self.add_echoes(VALUES)

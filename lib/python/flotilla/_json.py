@@ -14,8 +14,9 @@ BYTES = (bytes, bytearray, memoryview)
 _DEPTH_MAX = 64  # more than a member accepts; it ends the walk through a value that contains itself
 
 
-def encode(value: object) -> bytes:
-    return json.dumps(plain(value), ensure_ascii=False, separators=(",", ":")).encode()
+def encode(value: object, is_typed: bool = False) -> bytes:
+    """`is_typed` says that the reader knows the type, and so cannot take a dict for bytes."""
+    return json.dumps(plain(value, 0, is_typed), ensure_ascii=False, separators=(",", ":")).encode()
 
 
 def decode(text: bytes) -> Any:
@@ -30,12 +31,12 @@ def to_bytes(value: object) -> bytes:
     raise TypeError(f"bytes or str is needed, not {type(value).__name__}")
 
 
-def plain(value: object, depth: int = 0) -> object:
+def plain(value: object, depth: int = 0, is_typed: bool = False) -> object:
     """Returns the same value, made only of the types that JSON has."""
     if depth > _DEPTH_MAX:
         raise ValueError("the value is nested too deeply, or contains itself")
     if isinstance(value, enum.Enum):
-        return plain(value.value, depth + 1)
+        return plain(value.value, depth + 1, is_typed)
     if isinstance(value, float) and not math.isfinite(value):
         raise ValueError(f"JSON cannot carry the number {value}")
     if isinstance(value, int) and not -2**63 <= value < 2**64:
@@ -47,13 +48,13 @@ def plain(value: object, depth: int = 0) -> object:
     if isinstance(value, BYTES):
         return {"base64": base64.b64encode(bytes(value)).decode()}
     if isinstance(value, (list, tuple)):
-        return [plain(part, depth + 1) for part in value]
+        return [plain(part, depth + 1, is_typed) for part in value]
     if isinstance(value, Set):  # sorted, because another process may repeat the request
-        return sorted((plain(part, depth + 1) for part in value), key=repr)
+        return sorted((plain(part, depth + 1, is_typed) for part in value), key=repr)
     if isinstance(value, Mapping):
-        return _object(value, depth)
+        return _object(value, depth, is_typed)
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
-        return _object({field.name: getattr(value, field.name) for field in dataclasses.fields(value)}, depth)
+        return _object({one.name: getattr(value, one.name) for one in dataclasses.fields(value)}, depth, is_typed)
     raise TypeError(f"a {type(value).__name__} cannot be sent. Convert it to a number, a str, bytes, a list or a dict")
 
 
@@ -65,16 +66,16 @@ def _text(value: datetime.date | datetime.timedelta | decimal.Decimal | uuid.UUI
     return str(value)
 
 
-def _object(fields: Mapping[object, object], depth: int) -> dict[str, object]:
+def _object(fields: Mapping[object, object], depth: int, is_typed: bool) -> dict[str, object]:
     made = {}
     for key, value in fields.items():
-        name = plain(key, depth + 1)
+        name = plain(key, depth + 1, is_typed)
         if isinstance(name, bool) or not isinstance(name, (str, int)):
             raise TypeError(f"the keys of a dict must be str or int, not {type(key).__name__}. Send a list of pairs")
-        made[str(name)] = plain(value, depth + 1)
+        made[str(name)] = plain(value, depth + 1, is_typed)
     if len(made) < len(fields):
         raise ValueError("two keys of a dict are the same in JSON, such as 1 and '1'")
-    if _stands_for_bytes(made):
+    if not is_typed and _stands_for_bytes(made):
         raise ValueError("a member would take a dict with the only key 'base64' for bytes. Send bytes, or a list")
     return made
 

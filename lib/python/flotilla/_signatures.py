@@ -2,8 +2,6 @@
 
 A typed value takes the same way as that of a remote client: it becomes JSON, which the library checks and encodes.
 """
-# The declarations of flotilla.h have no annotations.
-# mypy: allow-untyped-calls
 import ctypes
 import inspect
 import json
@@ -13,10 +11,9 @@ from collections.abc import Callable, Sequence
 from types import NoneType, SimpleNamespace
 from typing import Any
 
-from . import _c, _json
-from ._c import library
+from . import _json
 from ._errors import Error
-from ._types import UNIONS, type_of
+from ._types import UNIONS, type_of, value_from_json, value_to_json
 
 Function = Callable[..., Any]
 _POSITIONAL = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
@@ -46,13 +43,10 @@ class _Value:
         self.text = f"{name}:{self._type.text}".encode()
 
     def encode(self, value: object) -> bytes:
-        return self._convert(library.flotilla_value_from_json, _json.encode(value))
+        return value_from_json(self.text, _json.encode(value, is_typed=True))
 
     def decode(self, data: bytes) -> Any:
-        return self._type.make(json.loads(self._convert(library.flotilla_value_to_json, data)))
-
-    def _convert(self, function: object, data: bytes) -> bytes:
-        return bytes(_c.output(_c.Bytes, function, self.text, _c.view(data)).take())
+        return self._type.make(json.loads(value_to_json(self.text, data)))
 
 
 class Typed:

@@ -3,6 +3,8 @@
 Logged commands pass through this on every member, so a release freezes what it accepts. Its errors are stored, and
 must not quote those of Python, which differ between versions.
 """
+# The declarations of flotilla.h have no annotations.
+# mypy: allow-untyped-calls
 import base64
 import dataclasses
 import enum
@@ -16,6 +18,7 @@ from decimal import Decimal
 from types import NoneType, UnionType
 from typing import Any, NamedTuple
 
+from . import _c, _json
 from ._errors import Error
 
 UNIONS = (typing.Union, UnionType)
@@ -25,6 +28,19 @@ _EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 class Type(NamedTuple):
     text: str  # see src/state/FORMAT.md#types
     make: Callable[[Any], Any]  # takes JSON that the library has checked against `text`
+
+
+def value_from_json(type_text: bytes, json: bytes) -> bytes:
+    return bytes(_c.output(_c.Bytes, _c.library.flotilla_value_from_json, type_text, _c.view(json)).take())
+
+
+def value_to_json(type_text: bytes, value: bytes) -> bytes:
+    return bytes(_c.output(_c.Bytes, _c.library.flotilla_value_to_json, type_text, _c.view(value)).take())
+
+
+def _ticks(type_text: bytes, text: Any) -> int:
+    """The library reads times, because what fromisoformat() accepts depends on the version of Python."""
+    return int(value_to_json(type_text, value_from_json(type_text, _json.encode(_str(text)))))
 
 
 def _decimal(text: Any) -> Decimal:
@@ -52,9 +68,13 @@ _SCALARS: dict[type, tuple[str, Callable[[Any], Any], str]] = {
     bytes: ("text", _bytes, "bytes"),
     Decimal: ("text", _decimal, 'a decimal such as "12.50"'),
     uuid.UUID: ("array16{uuid}(u8)", uuid.UUID, "a UUID"),
-    date: ("date(i32)", lambda day: date(day // 10_000, day // 100 % 100, day % 100), "in the years 1 to 9999"),
-    datetime: ("time1/1000000(i64)", lambda ticks: _EPOCH + timedelta(microseconds=ticks), "in the years 1 to 9999"),
-    timedelta: ("duration1/1000000(i64)", lambda ticks: timedelta(microseconds=ticks), "a duration"),
+    # These are texts, because the library's own types also take a number, whose unit a caller can only guess.
+    date: ("text", lambda text: _EPOCH.date() + timedelta(_ticks(b"time86400/1(i64)", text)),
+           "a date such as 2026-12-31"),
+    datetime: ("text", lambda text: _EPOCH + timedelta(microseconds=_ticks(b"time1/1000000(i64)", text)),
+               "a time such as 2026-12-31T17:30:00Z, in whole microseconds"),
+    timedelta: ("text", lambda text: timedelta(microseconds=_ticks(b"duration1/1000000(i64)", text)),
+                "a duration such as 90s or PT1M30S, in whole microseconds"),
 }
 
 
@@ -94,7 +114,7 @@ def _scalar(text: str, convert: Callable[[Any], Any], expected: str, place: str)
     def make(value: Any) -> Any:
         try:
             return convert(value)
-        except (KeyError, OverflowError, TypeError, ValueError):
+        except (Error, KeyError, OverflowError, TypeError, ValueError):
             raise Error(f"{place} must be {expected}", "invalid_argument") from None
     return Type(text, make)
 
