@@ -166,7 +166,8 @@ def check_beside_1_1(old, new, directory):
         check_all([voter], newer, 204, 'PUT')
         wait_until('the expired token is removed', lambda: 'brief' not in names_of_tokens(first))
         check_agreement(members)
-    print('ok  a voter and a learner of release 1.1 refuse newer tokens and sign-ins, and keep the same data', flush=True)
+    print('ok  a voter and a learner of release 1.1 refuse newer tokens and sign-ins, and keep the same data',
+          flush=True)
 
 
 if __name__ == '__main__':
