@@ -84,15 +84,25 @@ for (const [name, socket] of transports) {
   });
 }
 
-test('calls and sockets get past a frozen member', async (context) => {
-  [[, globalThis.WebSocket]] = transports;
-  const fresh = await startNginx();  // it takes all three members in turn
-  const lots = await Promise.all(auction.members.map(async () => Number(await auction.openLot('frozen', 0))));
-  (await auction.leader()).process.kill('SIGSTOP');
-  await Promise.all(lots.map(async (lot) => {
-    const [client, seen] = [connect(context, [fresh], auction.tokens.bob), new Seen()];
-    client.live('history', [lot, ''], seen);
-    await client.call('bid', { lot, amount: 1 });
-    await seen.showsBid(1);
-  }));
-});
+for (const [name, socket] of transports) {
+  test(`${name}: calls and queries get past a frozen member`, async (context) => {
+    globalThis.WebSocket = socket;
+    await auction.run('status', '--wait');
+    const fresh = await startNginx();  // it takes all three members in turn
+    const lot = Number(await auction.openLot('frozen', 0));
+    const follow = (client) => Array.from({ length: 3 }, () => {
+      const seen = new Seen();
+      client.live('history', [lot, ''], seen);
+      return seen;
+    });
+    const clients = auction.members.map(() => connect(context, [fresh], auction.tokens.bob));
+    const all = clients.flatMap(follow);
+    await Promise.all(all.map((seen) => seen.showsBid(undefined)));
+    const leader = await auction.leader();
+    leader.process.kill('SIGSTOP');
+    context.after(() => leader.process.kill('SIGCONT'));
+    all.push(...follow(connect(context, [fresh], auction.tokens.bob)));
+    await clients[0].call('bid', { lot, amount: 1 });
+    await Promise.all(all.map((seen) => seen.showsBid(1)));
+  });
+}

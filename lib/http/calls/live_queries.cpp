@@ -49,13 +49,21 @@ asio::awaitable<void> watch_query(Exchange& exchange, WantedQuery& wanted) {
   asio::awaitable<void> beginning = begin_events(exchange, [unsent] { unsent->end(); });
   co_await std::move(beginning);
   Standstill standstill;
+  using Clock = std::chrono::steady_clock;
+  // A header, because older members ignore it.
+  Clock::time_point next_heartbeat =
+      exchange.header("Flotilla-Heartbeats") == "true" ? Clock::now() : Clock::time_point::max();
   for (bool is_last = false; !is_last;) {
-    co_await unsent->wait_until(std::chrono::steady_clock::now() + exchange.options.heartbeat);
+    co_await unsent->wait_until(std::min<Clock::time_point>(next_heartbeat, Clock::now() + exchange.options.heartbeat));
     UnsentResults::Message next = unsent->take().value_or(UnsentResults::Message());
     std::string& event = next.text;
     is_last = next.is_last || unsent->has_ended();
     // Without a leader, a linearizable query may fail more often than heartbeats are due.
     if (!event.starts_with("event: result")) is_last = is_last || standstill.is_reached(exchange);
+    if (Clock::now() >= next_heartbeat) {
+      event.insert(0, fmt::format("event: heartbeat\ndata: {}\n\n", heartbeat_of(exchange.db.status())));
+      next_heartbeat = Clock::now() + heartbeat_gap(exchange.options);
+    }
     if (event.empty() && !is_last) event = ": still here\n\n";
     co_await exchange.write(std::move(event));
   }

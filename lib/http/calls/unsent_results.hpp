@@ -15,6 +15,14 @@
 
 namespace flotilla::http {
 
+/// The time between the heartbeats that say whether results are current.
+inline std::chrono::milliseconds heartbeat_gap(const HttpOptions& options) {
+  return std::min(options.heartbeat, std::chrono::milliseconds(2000));
+}
+inline std::string heartbeat_of(const Status& status) {
+  return status.not_ready.empty() ? "{}" : R"({"stale":)" + json(status.not_ready) + "}";
+}
+
 /// Keeps only the newest result of each query, so a slow client skips some, and no handler waits for it. A handler must not own
 /// this object, because the timer must not outlive the thread of the connection. Thread: any, except for wait_until().
 class UnsentResults : public std::enable_shared_from_this<UnsentResults> {

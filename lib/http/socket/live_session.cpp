@@ -62,7 +62,6 @@ class LiveSession {
   static constexpr std::size_t token_bytes_max = 16U << 10;
   static constexpr std::size_t message_bytes_max = 64U << 10;
   static constexpr std::chrono::seconds token_wait_max{30};
-  static constexpr std::chrono::milliseconds heartbeat_max{2000};
   static constexpr model::Permission any_right{model::Permission::Kind::nothing};
 
   /// Only the first message counts. Browsers apply no CORS to a socket, and add stored passwords to its request.
@@ -102,7 +101,7 @@ class LiveSession {
     if (!text->empty()) {
       if (const Result<void> valid = check(any_right); !valid) co_return valid;
       co_await socket_.send(*text);
-      if (is_heartbeat) next_heartbeat_ = Clock::now() + std::min(exchange_.options.heartbeat, heartbeat_max);
+      if (is_heartbeat) next_heartbeat_ = Clock::now() + heartbeat_gap(exchange_.options);
     } else if (!message) {
       co_await unsent_->wait_until(next_heartbeat_);
     }
@@ -119,7 +118,7 @@ class LiveSession {
     if (status.fault) return fail(*status.fault);
     if (stands_still)
       return fail(Errc::no_leader, "this member knows no leader, so it learns of no changes. Use another member");
-    return status.not_ready.empty() ? "{}" : fmt::format(R"({{"stale":{}}})", json(status.not_ready));
+    return heartbeat_of(status);
   }
 
   /// Returns an empty text if there is none.

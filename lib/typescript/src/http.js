@@ -62,6 +62,7 @@ export function post(member, { path, parameters, body, requestId }, token, signa
   const headers = new Headers({ 'Content-Type': 'application/json' });
   if (token !== undefined) headers.set('Authorization', `Bearer ${token}`);
   if (requestId !== undefined) headers.set('Idempotency-Key', requestId);
+  if (parameters.watch) headers.set('Flotilla-Heartbeats', 'true');
   return send(member, `${path}?${new URLSearchParams(parameters)}`, { method: 'POST', headers, body, signal });
 }
 
@@ -79,6 +80,9 @@ export function messageIn(text) {
   }
 }
 
+/** @param {string} body which may be the error page of a proxy */
+const gistOf = (body) => (body.match(/<title>([^<]*)/i)?.[1] ?? body).trim().slice(0, 200);
+
 /**
  * Reads a result with its index, or an error with its code and status.
  * @param {Response} response
@@ -89,11 +93,11 @@ export async function readAnswer(response) {
   const text = await response.text();
   const message = messageIn(text);
   if (ok && message?.result !== undefined) return { result: message.result, index: Number(headers.get('Flotilla-Index')) };
-  if (ok) throw new Error(`its answer is not that of a member: ${text.slice(0, 200)}`);
+  if (ok) throw new Error(`its answer is not that of a member: ${gistOf(text)}`);
   // An error without a code may come from a proxy, which may have passed the request on before it failed.
   const code = headers.get('Flotilla-Error') ?? (status >= 500 ? 'outcome_unknown' : 'invalid_argument');
   if (message?.error !== undefined) return { ...message, code, status };
-  const content = status < 400 ? 'a redirect, which this client does not follow' : text.slice(0, 200);
+  const content = status < 400 ? 'a redirect, which this client does not follow' : gistOf(text);
   return { error: `the answer has the status ${status}: ${content}`, code, status };
 }
 
@@ -108,7 +112,7 @@ export async function problemOf(member, probe, signal) {
     const response = await send(member, probe, { signal });
     const text = await response.text();
     // Another status comes from a proxy that hides the probes, and says nothing about the member.
-    return response.status >= 500 ? text.trim().slice(0, 200) : undefined;
+    return response.status >= 500 ? gistOf(text) : undefined;
   } catch (error) {
     return reasonOf(error);
   }

@@ -1,12 +1,16 @@
 // Live queries as server-sent events, with one connection for each. They need neither a token nor a WebSocket, which Node.js
 // has only from version 22.
-/** @import { OpenChannel, Question } from './types.js' */
+/** @import { Message, OpenChannel, Question } from './types.js' */
 import { errorOf, isOfToken, Silent } from './errors.js';
-import { messageIn, post, problemOf, readAnswer } from './http.js';
-import { wait } from './waiting.js';
+import { messageIn, post, readAnswer } from './http.js';
+import { backoffMs, wait } from './waiting.js';
 
-const probeGapMs = 2000;
-const silenceMaxMs = 30_000;  // a member sends something every ten seconds
+const heartbeatGapMs = 2000;
+const silenceMaxMs = 5000;
+const oldSilenceMaxMs = 30_000;  // a member of release 1.1 sends no heartbeats, but a comment every ten seconds
+
+/** @param {Message} message */
+const isHeartbeat = ({ index, error }) => index === undefined && error === undefined;
 
 /**
  * @param {ReadableStream<BufferSource>} body
@@ -14,8 +18,8 @@ const silenceMaxMs = 30_000;  // a member sends something every ten seconds
  */
 async function* eventsIn(body, signal) {
   const reader = body.pipeThrough(new TextDecoderStream()).getReader();
-  for (let rest = ''; ;) {
-    const piece = await wait(silenceMaxMs, signal, reader.read());
+  for (let rest = '', patience = oldSilenceMaxMs; ;) {
+    const piece = await wait(patience, signal, reader.read());
     if (!piece) throw new Silent('it has stopped sending');
     if (piece.done) throw new Error('the connection has ended');
     const lines = piece.value.split('\n');
@@ -24,6 +28,7 @@ async function* eventsIn(body, signal) {
     for (const line of lines.filter((one) => one.startsWith('data: '))) {
       const message = messageIn(line.slice('data: '.length));
       if (!message) throw new Error('its events are not those of a member');
+      if (isHeartbeat(message)) patience = silenceMaxMs;
       yield message;
     }
   }
@@ -33,32 +38,54 @@ async function* eventsIn(body, signal) {
 export const openStreams = (member, token, hear, fail) => {
   /** @type {Map<number, AbortController>} */
   const streams = new Map();
-  const closing = new AbortController();
+  // Behind a proxy, each stream may have another member, so only its own heartbeats say whether it is current.
+  /** @type {Map<number, string | undefined>} */
+  const problems = new Map();
+  let hasAnswered = false;
+  const timer = setInterval(() => hasAnswered && hear({ stale: [...problems.values()].find(Boolean) }), heartbeatGapMs);
 
-  /** These take the place of a socket's heartbeats. */
-  async function probe() {
-    for (;;) {
-      await wait(probeGapMs, closing.signal);
-      if (closing.signal.aborted) return;
-      hear({ stale: await problemOf(member, '/readyz', AbortSignal.timeout(2 * probeGapMs)) });
+  /**
+   * Returns if the member is silent or stale before its first result.
+   * @param {number} id
+   * @param {Question} question
+   * @param {number} patience
+   * @param {AbortSignal} signal
+   */
+  async function listen(id, question, patience, signal) {
+    const request = { ...question, parameters: { ...question.parameters, watch: 'true' } };
+    const response = await wait(patience, signal, post(member, request, token, signal));
+    if (!response) return;
+    hasAnswered = true;
+    let hasBegun = false;
+    for await (const message of response.ok && response.body ? eventsIn(response.body, signal) : [await readAnswer(response)]) {
+      if (signal.aborted) return;
+      if (isHeartbeat(message)) {
+        problems.set(id, message.stale);
+        if (message.stale !== undefined && !hasBegun) return;
+      } else {
+        if (message.error !== undefined && isOfToken(errorOf(message))) throw errorOf(message);
+        hasBegun = true;
+        hear({ ...message, id, ended: !response.ok || message.status === 403 });
+      }
     }
   }
 
   /**
+   * A proxy may choose a better member next time. If all streams began again, some would always get the bad one.
    * @param {number} id
    * @param {Question} question
    * @param {AbortSignal} signal
    */
   async function follow(id, question, signal) {
-    const response = await post(member, { ...question, parameters: { ...question.parameters, watch: 'true' } }, token, signal);
-    const messages = response.ok && response.body ? eventsIn(response.body, signal) : [await readAnswer(response)];
-    for await (const message of messages) {
-      if (message.error !== undefined && isOfToken(errorOf(message))) throw errorOf(message);
-      hear({ ...message, id, ended: !response.ok || message.status === 403 });
+    for (let attempts = 0; attempts < 10 && !signal.aborted; ++attempts) {
+      const attempt = new AbortController();
+      signal.onabort = () => attempt.abort();
+      await listen(id, question, heartbeatGapMs + 500 * attempts, attempt.signal).finally(() => attempt.abort());
+      await wait(backoffMs(Math.min(attempts, 7)), signal);
     }
+    throw new Silent('it does not answer in time');
   }
 
-  probe().catch(fail);
   return {
     start(id, question) {
       const stream = new AbortController();
@@ -68,9 +95,11 @@ export const openStreams = (member, token, hear, fail) => {
     stop(id) {
       streams.get(id)?.abort();
       streams.delete(id);
+      problems.delete(id);
     },
     close() {
-      for (const one of [closing, ...streams.values()]) one.abort();
+      clearInterval(timer);
+      for (const one of streams.values()) one.abort();
     },
   };
 };
