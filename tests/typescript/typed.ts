@@ -31,6 +31,13 @@ assert.equal(await client.call('put', ['t', 'k', bytes]), '');
 assert.equal(await client.query('caller'), '');
 await assert.rejects(client.query('same', { count: 2 ** 53 }), /as a bigint/);
 await assert.rejects(client.query('same', { count: 1e20 }), { status: 400 });
+// @ts-expect-error: a number has no unit
+await assert.rejects(client.call('bill', { at: Date.now() }), /Pass a Date/);
+// @ts-expect-error: likewise
+await assert.rejects(stored.query('same', [{ delay: 90_000 }]), /such as "90s"/);
+const ticks = await stored.query('same', { delay: '90s', at: new Date(1000) });
+assert.equal(ticks.delay, 90n);
+assert.deepEqual(await stored.query('same', ticks), ticks);
 
 const outdated = new Client(member, { api: { ...api, commands: { bill: 'text' }, queries: { same: { fields: { gone: 'text' } } } } });
 await assert.rejects(outdated.call('bill', {}), { code: 'already_applied' });

@@ -4,9 +4,12 @@
 
 const results = {
   unknown: 'unknown', null: 'null', boolean: 'boolean', string: 'string',
-  integer: 'number', bigint: 'bigint', float: 'number', text: 'string', time: 'string',
+  integer: 'number', bigint: 'bigint', float: 'number', text: 'string', time: 'string', duration: 'string',
 };
-const args = { ...results, bigint: 'bigint | number', float: 'number | bigint', text: 'string | Uint8Array', time: 'string | Date' };
+const args = {
+  ...results, bigint: 'bigint | number', float: 'number | bigint', text: 'string | Uint8Array',
+  time: 'Date | string | bigint', duration: 'string | bigint',
+};
 
 /** @param {string} name */
 const keyOf = (name) => /^[a-z]\w*$/i.test(name) ? name : JSON.stringify(name);
@@ -49,6 +52,12 @@ function shapesOf(signatures) {
   return Object.entries(signatures).map(([name, { result }]) => `\n    ${keyOf(name)}: ${JSON.stringify(result)},`).join('');
 }
 
+/** @param {Signatures} signatures */
+function argumentShapesOf(signatures) {
+  const shapes = Object.entries(signatures).map(([name, one]) => [name, one.args]);
+  return JSON.stringify(Object.fromEntries(shapes.filter(([, shape]) => /"(time|duration|named)"/.test(JSON.stringify(shape)))));
+}
+
 /** @param {Description} description */
 export function moduleOf({ isReadable, commands, queries, named }) {
   const recursive = Object.entries(named).flatMap(([name, shape]) => [true, false].map((isArgument) =>
@@ -70,6 +79,10 @@ export const api: Api<Functions> = {
   queries: {${shapesOf(queries)}
   },
   named: ${JSON.stringify(named)},
+  args: {
+    commands: ${argumentShapesOf(commands)},
+    queries: ${argumentShapesOf(queries)},
+  },
 };
 `;
 }

@@ -46,6 +46,10 @@ export function describe(document) {
     // The client converts the strings that stand for large integers, NaN and the infinities.
     if (anyOf?.[1]?.pattern === '^-?[0-9]+$') return 'bigint';
     if (anyOf?.[1]?.enum?.includes('-Infinity')) return 'float';
+    // A number has no unit, so it is left out unless results have that form.
+    const hasUnit = ['date-time', 'duration'].includes(anyOf?.[1]?.format ?? '');
+    if (anyOf && hasUnit && (isReadable || shapeOf(anyOf[0]) === 'bigint')) return shapeOf(anyOf[1]);
+    if (schema.format === 'duration') return 'duration';
     if (anyOf) return { anyOf: anyOf.map(shapeOf) };
     if (values) return type === 'string' ? { names: values.map(String) } : { is: Number(values[0]) };
     if (schema.format === 'date-time') return 'time';

@@ -9,6 +9,7 @@ import { newRequestId } from './request_id.js';
 import { openSocket } from './socket.js';
 import { openStreams } from './streams.js';
 import { Tokens } from './tokens.js';
+import { checkUnits } from './units.js';
 import { isObject, typed, untyped } from './values.js';
 
 const liveBytesMax = 65_500;  // of a message, without its id
@@ -21,12 +22,6 @@ const liveBytesMax = 65_500;  // of a message, without its id
 function checkOptions(options, ...known) {
   if (isObject(options) && Object.keys(options).every((name) => known.includes(name))) return;
   throw new TypeError(`the options are an object with no other fields than ${known.join(', ')}`);
-}
-
-/** @param {unknown} args */
-function argumentsOf(args) {
-  if (Array.isArray(args) || isObject(args)) return stringify(Array.isArray(args) ? args : [args]);
-  throw new TypeError('the arguments are an array such as ["alice", 90], or one object');
 }
 
 /**
@@ -47,7 +42,8 @@ function statementOf(sql, args) {
   if (typeof sql !== 'string' || !Array.isArray(args)) throw new TypeError('a statement is a string with an array of arguments');
   // These would arrive as text, and silently match nothing.
   if (args.some((one) => one instanceof Date || (typeof one === 'number' && !Number.isFinite(one)))) {
-    throw new TypeError('an argument of a statement cannot be a Date, NaN or infinite');
+    throw new TypeError('an argument of a statement cannot be NaN, infinite or a Date. For a time, pass the number that its ' +
+      'column stores, such as 1000 * date.getTime() for a LogTime');
   }
   const fields = `"sql":${JSON.stringify(sql)},"args":${stringify(args)}`;
   return { path: '/sql', parameters: {}, body: `{${fields}}`, fields };
@@ -90,7 +86,7 @@ export class Client {
    */
   async call(name, ...rest) {
     const [args = [], options = {}] = rest;
-    const body = argumentsOf(args);
+    const body = this.#bodyOf('commands', name, args);
     checkOptions(options, 'requestId', 'timeoutMs');
     const requestId = headerValue('a request id', options.requestId ?? newRequestId());
     const request = { path: pathOf('commands', name), parameters: { typed: 'true', ...this.#style }, body, requestId };
@@ -151,12 +147,24 @@ export class Client {
   }
 
   /**
+   * @param {keyof Functions} kind
+   * @param {string} name
+   * @param {unknown} args
+   */
+  #bodyOf(kind, name, args) {
+    const list = isObject(args) ? [args] : args;
+    if (!Array.isArray(list)) throw new TypeError('the arguments are an array such as ["alice", 90], or one object');
+    if (this.#api && Object.hasOwn(this.#api.args[kind], name)) checkUnits(list, this.#api.args[kind][name], this.#api.named);
+    return stringify(list);
+  }
+
+  /**
    * @param {string} name
    * @param {unknown} args
    * @returns {Question}
    */
   #questionOf(name, args) {
-    const body = argumentsOf(args);
+    const body = this.#bodyOf('queries', name, args);
     const fields = `"query":${JSON.stringify(name)},"args":${body},"readable":${'readable' in this.#style}`;
     return { path: pathOf('queries', name), parameters: this.#style, body, fields };
   }

@@ -44,7 +44,7 @@ export interface Rows {
 
 /** Describes a value at run time. */
 export type Shape =
-  | 'unknown' | 'null' | 'boolean' | 'integer' | 'bigint' | 'float' | 'string' | 'text' | 'time'
+  | 'unknown' | 'null' | 'boolean' | 'integer' | 'bigint' | 'float' | 'string' | 'text' | 'time' | 'duration'
   | { names: string[] } | { is: number } | { list: Shape } | { tuple: Shape[] } | { map: Shape }
   | { fields: Record<string, Shape> } | { anyOf: Shape[] } | { named: string };
 
@@ -64,6 +64,8 @@ export interface Api<F extends Functions = Functions> {
   commands: Record<string, Shape>;
   queries: Record<string, Shape>;
   named: Record<string, Shape>;
+  /** The shapes of those arguments that may contain a time or a duration. */
+  args: Record<keyof Functions, Record<string, Shape>>;
   /** Is never set, and only carries the types. */
   functions?: F;
 }

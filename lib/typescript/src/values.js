@@ -37,6 +37,7 @@ const scalars = {
   bigint: (json) => typeof json !== 'object' && /^-?\d+$/.test(String(json)) ? BigInt(String(json)) : undefined,
   string: (json) => typeof json === 'string' ? json : undefined,
   time: (json) => scalars.string(json),
+  duration: (json) => scalars.string(json),
   text(json) {
     const bytes = bytesIn(json);
     return bytes ? textOf(bytes) : scalars.string(json);
