@@ -42,8 +42,7 @@ function statementOf(sql, args) {
   if (typeof sql !== 'string' || !Array.isArray(args)) throw new TypeError('a statement is a string with an array of arguments');
   // These would arrive as text, and silently match nothing.
   if (args.some((one) => one instanceof Date || (typeof one === 'number' && !Number.isFinite(one)))) {
-    throw new TypeError('an argument of a statement cannot be NaN, infinite or a Date. For a time, pass the number that its ' +
-      'column stores, such as 1000 * date.getTime() for a LogTime');
+    throw new TypeError('an argument of a statement cannot be NaN, infinite or a Date. For a time, pass date.toISOString()');
   }
   const fields = `"sql":${JSON.stringify(sql)},"args":${stringify(args)}`;
   return { path: '/sql', parameters: {}, body: `{${fields}}`, fields };
