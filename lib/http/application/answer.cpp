@@ -163,28 +163,29 @@ Reply refusal_of_path(const Visit& visit) {
 }
 
 /// Requires: the token is valid.
-std::optional<RouteFailure> find_user(Visit& visit) {
+std::optional<Reply> find_user(Visit& visit) {
   const web::Access& access = visit.endpoint->access;
   if (!access.is_for_users()) return std::nullopt;
   visit.user = model::user_of(visit.caller, access.issuer()).value_or("");
   if (!visit.user.empty()) return std::nullopt;
-  return RouteFailure(
-      403, fmt::format("this route needs a sign-in of the issuer {}, and takes no other token", json(access.issuer())));
+  return refusal_of_visit(
+      visit, RouteFailure(403, fmt::format("this route needs a sign-in of the issuer {}, and takes no other token",
+                                           json(access.issuer()))));
 }
 
 /// Neither the client's address nor a password that a browser has stored counts here.
-asio::awaitable<std::optional<RouteFailure>> find_caller(Visit& visit, SignIn& sign_in) {
+asio::awaitable<std::optional<Reply>> find_caller(Visit& visit, SignIn& sign_in) {
   const detail::Audience audience = visit.endpoint->access.audience();
   if (audience == detail::Audience::anyone) co_return std::nullopt;
   std::string token(explicit_token(visit.request));
   if (token.empty()) {
     if (audience == detail::Audience::optional_sign_in) co_return std::nullopt;
-    co_return RouteFailure(401, "send the header `Authorization: Bearer TOKEN`");
+    co_return refusal_of_visit(visit, RouteFailure(401, "send the header `Authorization: Bearer TOKEN`"));
   }
   if (!is_equal_secret(token, visit.options.token)) {
     const model::Permission wanted = permission_of(*visit.endpoint);
     Result<model::Caller> holder = co_await sign_in.holder_of(visit.db, token, wanted);
-    if (!holder) co_return RouteFailure(holder.error());
+    if (!holder) co_return refusal_of_visit(visit, RouteFailure(holder.error()));
     visit.caller = std::move(*holder);
   }
   visit.token = std::move(token);
@@ -227,9 +228,8 @@ asio::awaitable<std::optional<Reply>> admit_visit(Visit& visit, std::string_view
   if (is_listed && visit.request.method() == beast::verb::options) co_return std::nullopt;
   if (!find_endpoint(visit, target)) co_return refusal_of_visit(visit, RouteFailure(400, "the path is malformed"));
   if (visit.endpoint == nullptr) co_return refusal_of_path(visit);
-  const std::optional<RouteFailure> failure = co_await find_caller(visit, sign_in);
-  if (failure) co_return refusal_of_visit(visit, *failure);
-  co_return std::nullopt;
+  std::optional<Reply> refused = co_await find_caller(visit, sign_in);
+  co_return refused;
 }
 
 asio::awaitable<void> answer_visit(Exchange& exchange, Visit& visit) {
