@@ -98,6 +98,12 @@ class Values(RowsCase):
         self.assertIn('is no date', self.remarks('bills', self.output('export', 'bills').decode()))
         self.assertEqual(self.bill(), odd)
 
+    def test_sql_takes_a_time_as_javascript_writes_it(self):
+        self.output('put', 'bills', 1, json.dumps(BILL))
+        for time, keys in ('2026-02-01T10:00:00.000Z', [[1]]), ('2026-02-01T10:00:00.001Z', []):
+            statement = json.dumps({'sql': 'SELECT key FROM bills WHERE at = ?', 'args': [time]})
+            self.assertEqual(json.loads(self.to.http('POST', '/sql', statement)[1])['result']['rows'], keys)
+
     def test_keys_have_texts_several_columns_or_numbers(self):
         self.load('rates', 'day,state,value\n2026-02-01,paid,12\n', '--key-column', 'state,day')
         self.assertEqual(self.output('get', 'rates', '["paid","2026-02-01"]'), b'"12.00"\n')
