@@ -100,13 +100,14 @@ TEST_CASE("a member without free file descriptors refuses commands until there a
 }
 
 TEST_CASE("a client without free file descriptors knows that cause") {
-  const StreamMux port = StreamMux::open({.listen = "127.0.0.1:0"}).value();
+  StreamMux port = StreamMux::open({.listen = "127.0.0.1:0"}).value();
   const ClientOptions options{.addresses = {port.address()}, .timeout = 50ms};
   Client client = Client::open(options).value();
   const auto lacks_files = [](const auto& result) {
     return !result && detail::cause_of(result.error()).has(detail::Cause::file_limit);
   };
   const DescriptorLimit none(standard_streams);
+  port.close();  // the client may have connected already, and would wait for a port that cannot accept it
   CHECK(lacks_files(Client::open(options)));
   eventually([&] { return lacks_files(client.status()); });
 }
