@@ -110,7 +110,8 @@ class Scripts(unittest.TestCase):
     def setUpClass(cls):
         cls.directory = cls.enterClassContext(tempfile.TemporaryDirectory())
         resource.setrlimit(resource.RLIMIT_STACK, (1 << 20, 1 << 20))  # the threads of the member must not depend on it
-        cls.cluster = cls.enterClassContext(Cluster(program, cls.directory))
+        no_deadline = ['--set', 'command_timeout_ms=86400000']  # a script ends after a number of steps, not of seconds
+        cls.cluster = cls.enterClassContext(Cluster(program, cls.directory, 1, no_deadline))
 
     def setUp(self):
         self.client = self.connect(self.cluster.members[0].port)
