@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "flotilla/model.hpp"
+#include "flotilla/model/sign_ins.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "limits/subject.hpp"
 #include "support/db_fixture.hpp"
@@ -221,6 +222,28 @@ TEST_CASE("Name and permissions of a token") {
   subject.refuses(model::create_token(db, filler(65), rights), Errc::invalid_argument);
   rights.read.back() += "x";
   subject.refuses(model::create_token(db, "more", rights), Errc::invalid_argument);
+}
+
+TEST_CASE("Sign-ins") {
+  Subject subject;
+  subject.commands.add(model::tokens);
+  DB& db = subject.open();
+  const model::Issuer web{"web", model::Rights()};
+  constexpr std::chrono::days longest{366};
+  const auto issue = [&] { return must(model::issue_sign_in(db, web, filler(255), longest)).token; };
+  const auto works = [&](const std::string& token) {
+    const auto found = std::make_shared<std::promise<bool>>();
+    auto answer = found->get_future();
+    model::sign_in(db, token, [found](const Result<model::Caller>& caller) { found->set_value(caller.has_value()); });
+    return answer.get();
+  };
+  const std::string first = issue();
+  for (int count = 1; count < 100; ++count) issue();
+  CHECK(works(first));
+  CHECK(works(issue()));
+  CHECK_FALSE(works(first));
+  subject.refuses(model::issue_sign_in(db, web, filler(256), longest), Errc::invalid_argument);
+  subject.refuses(model::issue_sign_in(db, web, "ann", longest + std::chrono::milliseconds(1)), Errc::invalid_argument);
 }
 
 TEST_CASE("Other memory that a command allocates") {
