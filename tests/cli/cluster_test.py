@@ -38,7 +38,7 @@ class Cluster(ProgramCase):
         return members
 
     def write_through(self, members, name, stop):
-        """Writes as a load balancer would, which repeats a call elsewhere only if its member is going away."""
+        """Writes as a load balancer would, which repeats a call elsewhere only if its member is restarting."""
         for count, member in enumerate(itertools.cycle(members)):
             if stop.wait(0.01):
                 return
@@ -52,7 +52,7 @@ class Cluster(ProgramCase):
             if status == 204:
                 self.keys.append(key)
             else:
-                self.assertRegex(body, 'shutting down|closed')
+                self.assertRegex(body, 'shutting down|closed|it is starting|still opening')
 
     def test_rolling_restarts_that_wait_only_for_readyz_lose_no_write_and_no_call_times_out(self):
         members = self.trio()

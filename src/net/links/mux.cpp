@@ -37,14 +37,16 @@ bool wants_http_answer(std::string_view bytes) {
 }
 
 /// If the connection just closed, the client could not know that its write had no effect.
-std::string answer_without_http(std::string_view request) {
-  constexpr std::string_view body =
-      R"({"error":"this member does not serve HTTP. Unless it is starting or stopping, run it with --http, or call )"
-      "serve_http() in its program\"}\n";
+std::string answer_without_http(std::string_view request, bool is_shutting_down) {
+  const std::string body = fmt::format(
+      "{{\"error\":\"this member {}\"}}\n",
+      is_shutting_down
+          ? "is shutting down"
+          : "does not serve HTTP. Unless it is starting, run it with --http, or call serve_http() in its program");
   return fmt::format(
-      "HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\nFlotilla-Error: unknown_command\r\n"
+      "HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\nFlotilla-Error: {}\r\n"
       "Cache-Control: no-store\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{}",
-      body.size(), request.starts_with("HEAD ") ? "" : body);
+      is_shutting_down ? "shutting_down" : "unknown_command", body.size(), request.starts_with("HEAD ") ? "" : body);
 }
 
 }  // namespace
@@ -69,6 +71,7 @@ class Mux::Impl {
   const std::shared_ptr<Census> census = std::make_shared<Census>();
   std::array<std::shared_ptr<const Service>, 256> services;
   std::shared_ptr<const Service> default_service;
+  bool is_shutting_down = false;
   std::unique_ptr<Listener> listener;
   std::vector<std::unique_ptr<Listener>> more_listeners;
 
@@ -219,7 +222,7 @@ void Mux::Impl::classify(Waiting::iterator which, std::string_view bytes) {
   if (!service && is_text(first)) service = default_service;
   if (!service && is_text(first) && wants_http_answer(bytes)) {
     ++stats.unknown_tag;
-    return which->answer_and_finish(answer_without_http(bytes));
+    return which->answer_and_finish(answer_without_http(bytes, is_shutting_down));
   }
   std::unique_ptr<Counted> connection = std::move(which->connection);
   connection->pause();
@@ -395,6 +398,10 @@ StreamMuxStats Mux::stats() const {
   stats.open = impl_->census->open();
   stats.members = impl_->census->of(Use::member);
   return stats;
+}
+
+void Mux::begin_shutdown() {
+  impl_->is_shutting_down = true;
 }
 
 void Mux::close() {

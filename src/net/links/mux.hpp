@@ -63,6 +63,8 @@ class Mux {
   std::shared_ptr<const void> remove(Tag tag);
   std::shared_ptr<const void> remove_default();
   StreamMuxStats stats() const;
+  /// From now on, HTTP clients that find no service are told that the member shuts down. Thread: as for remove().
+  void begin_shutdown();
   /// Stops listening, and drops all connections that have not sent their first byte.
   void close();
 

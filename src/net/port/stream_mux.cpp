@@ -215,6 +215,7 @@ void StreamMuxImpl::close() {
   }
   std::vector<std::shared_ptr<const void>> services;
   on_loop([&] {
+    port_->mux().begin_shutdown();
     for (const Tag tag : std::exchange(claimed_, {})) services.push_back(port_->mux().remove(tag));
     services.push_back(port_->mux().remove_default());
     if (owns_port_) port_->mux().close();

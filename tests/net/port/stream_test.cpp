@@ -580,6 +580,22 @@ TEST_CASE("a connection that was reset gives the reader an error, and not the en
   CHECK(read.error() == Errc::io_error);
 }
 
+TEST_CASE("an HTTP client is told whether the member has no such service or is shutting down") {
+  const auto port = net::Port::start({}, [](const Error& error) { FAIL_CHECK(error.message()); });
+  port->run_and_wait([&] { REQUIRE(port->mux().listen("127.0.0.1:0").has_value()); });
+  StreamMux services = net::make_stream_mux(port, false, true);
+  const auto gets = [address = services.address()](const std::string& code) {
+    RawClient client(address);
+    client.send("PUT /tables/t/k HTTP/1.1\r\n\r\n");
+    return client.rest().find("\r\nFlotilla-Error: " + code + "\r\n") != std::string::npos;
+  };
+  CHECK(gets("unknown_command"));
+  services.close();  // the port stays open for the other members
+  CHECK(gets("shutting_down"));
+  port->services().stop();
+  port->stop();
+}
+
 TEST_SUITE_END();
 
 }  // namespace stream_test
