@@ -6,6 +6,7 @@
 //   moved    is `wider` with another name for the table, which needs release 1.2
 //   runs     is `wider` with a log-structured index, which needs release 1.2
 //   ruled    is `wider` with a check and a total, which need release 1.2; `unruled` drops them
+//   complete has all of `runs` and `ruled`, and cards that refer to the accounts, for the golden files of tables.py
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
@@ -32,6 +33,9 @@ struct Large {
   Rank rank = Rank::reader;
   std::int64_t balance = 0;
   std::string city;
+};
+struct Card {
+  int owner = 0;
 };
 
 namespace {
@@ -98,9 +102,21 @@ Commands program_of(std::string_view version) {
   static constexpr auto unruled = model::table<int, Large>("accounts", widened, by_name, by_rank, by_city,
                                                            model::dropped(is_covered), model::dropped(deposits));
   if (version.ends_with("ruled")) return program_with(version == "ruled" ? ruled : unruled);
-  static constexpr auto with_runs = model::table<int, Large>(
-      "accounts", widened, by_name, by_rank, by_city, model::index("by_balance", &Large::balance).log_structured());
+  constexpr auto by_balance = model::index("by_balance", &Large::balance).log_structured();
+  static constexpr auto with_runs =
+      model::table<int, Large>("accounts", widened, by_name, by_rank, by_city, by_balance);
   if (version == "runs") return program_with(with_runs);
+  static constexpr auto complete =
+      model::table<int, Large>("accounts", widened, by_name, by_rank, by_city, by_balance, is_covered, deposits);
+  static constexpr auto cards =
+      model::table<int, Card>("cards", model::reference("by_owner", complete, &Card::owner).cascade());
+  if (version == "complete") {
+    Commands commands = program_with(complete);
+    commands.add(cards);
+    commands.add(Command<void(int)>{"issue_card"}, [](WriteTxn& txn, int id) { cards(txn).put(id, {id}); });
+    commands.add(Command<void(int)>{"close_account"}, [](WriteTxn& txn, int id) { complete(txn).remove(id); });
+    return commands;
+  }
 #endif
   return version == "first" ? program_with(first) : program_with(version == "dropped" ? dropped : wider);
 }

@@ -9,8 +9,12 @@ test('formats_history', find_program('history.py'), args: flotilla_program, env:
 # This build plays both parts here, so that `./dev upgrade` still works when a release needs it.
 test('formats_upgrade', find_program('upgrade.py'), args: [flotilla_program, flotilla_program], suite: 'release', timeout: 300)
 # `./dev upgrade` also compiles this against release 1.1, for schema_upgrade.py.
-executable('accounts', 'accounts.cpp', link_with: cli_lib, include_directories: lib_include, dependencies: db_dep,
-           build_by_default: false)
+accounts = executable('accounts', 'accounts.cpp', link_with: cli_lib, include_directories: lib_include, dependencies: db_dep,
+                      cpp_args: '-O0', build_by_default: false)
+if sqlite_dep.found()
+  test('formats_tables', find_program('tables.py'), args: accounts, env: {'PYTHONDONTWRITEBYTECODE': '1'},
+       suite: 'release', timeout: 120)
+endif
 configure_file(input: 'sets/0.1.0.tar.xz', output: '0.1.0.tar.xz', copy: true)  # for the next test
 test('formats_conversion',
      executable('test_conversion', 'conversion_test.cpp', 'conversion_crash_test.cpp', objects: memory_files,

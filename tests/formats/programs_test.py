@@ -120,17 +120,28 @@ class Programs(unittest.TestCase):
         self.unpack('1.0.0')
         self.check_examples_since_1_0({})
 
-    def test_examples_of_1_1_0(self):
-        self.unpack('1.1.0')
+    def check_examples_since_1_1(self, added):
         benchmarks = 'distance import index journal queries domain/on_flotilla'.split()
         self.check_examples_since_1_0({
             'auction/auction': ['auction/auction'],
             'tpcc/tpcc': [f'tpcc/{name}' for name in 'main population program terminals workload'.split()],
-            **{f'bench/{name}': [f'bench/{name}'] for name in benchmarks}})
+            **{f'bench/{name}': [f'bench/{name}'] for name in benchmarks}, **added})
         self.run_program(sys.executable, ROOT / 'tests/examples/auction_test.py', 'examples/auction/auction')
         for month in '12':
             self.run_program('examples/tpcc/tpcc', '--data', 'shop', '--seconds', '1', '--month', month,
                              '--items', '100', '--customers', '30')
+
+    def test_examples_of_1_1_0(self):
+        self.unpack('1.1.0')
+        self.check_examples_since_1_1({})
+
+    def test_examples_of_1_2_0(self):
+        self.unpack('1.2.0')
+        (self.work / 'lib').symlink_to(ROOT / 'lib')  # the auction links to the TypeScript client
+        benchmarks = 'cascade cliffs/cliffs domain/on_ledger typed_files'.split()
+        self.check_examples_since_1_1({'ledger_demo': ['ledger/main'], 'conduit/conduit': ['conduit/main'],
+                                       **{f'bench/{name}': [f'bench/{name}'] for name in benchmarks}})
+        self.run_program(sys.executable, ROOT / 'tests/examples/conduit_test.py', 'examples/conduit/conduit')
 
     def output_of_program(self, *flags):
         shutil.copy(HERE / '0.1.0/program.cpp', self.work / 'examples')
