@@ -20,7 +20,8 @@ import psycopg
 
 Connection = psycopg.Connection[Any]
 KEY_TYPES = {'bool': 'boolean', 'i8': 'smallint', 'u8': 'smallint', 'i16': 'smallint', 'u16': 'integer',
-             'i32': 'integer', 'u32': 'bigint', 'i64': 'bigint', 'u64': 'numeric(20)', 'text': 'text', 'bytes': 'text'}
+             'i32': 'integer', 'u32': 'bigint', 'i64': 'bigint', 'u64': 'numeric(20)', 'text': 'text', 'bytes': 'text',
+             'decimal': 'numeric', 'uuid': 'uuid'}
 ROW_TYPES = {**KEY_TYPES, 'f32': 'real', 'f64': 'double precision'}
 SYSTEM_COLUMNS = {'tableoid', 'xmin', 'cmin', 'xmax', 'cmax', 'ctid'}
 NAME_BYTES = 63
@@ -58,7 +59,16 @@ class Cluster:
         tables = {str(table['name']): table for table in self.ask('GET', '/schema')['tables']}
         if missing := [name for name in names if name not in tables]:
             sys.exit(f'/schema lacks the table {missing[0]}. Check its name and the token, and run `flotilla migrate`.')
-        return {name: {part: tables[name][part] for part in ('key', 'row', 'layout', 'previous_row')} for name in names}
+        return {name: types_of(tables[name]) for name in names}
+
+
+def types_of(table: Any) -> dict[str, Any]:
+    """Decimals and UUIDs arrive as strings, so they get types of their own. Other notes do not affect a value."""
+    types = {part: table[part] for part in ('layout', 'previous_row')}
+    for part in 'key', 'row':
+        kind = table.get('meanings', table)[part].replace('array16{uuid}(u8)', 'uuid')
+        types[part] = re.sub(r'\{[^}]*\}', '', re.sub(r'i64\{scale=\d+\}', 'decimal', kind))
+    return types
 
 
 def quoted(name: str) -> str:

@@ -2,6 +2,7 @@
 """Keeps a copy in a real PostgreSQL. Arguments: the programs flotilla, declared_tables and to_postgres.py."""
 import base64
 import contextlib
+import decimal
 import glob
 import json
 import math
@@ -14,6 +15,7 @@ import sys
 import tempfile
 import unittest
 import urllib.parse
+import uuid
 
 from nats_test import ExportCase, application, wait_until
 
@@ -179,6 +181,29 @@ class Postgres(ExportCase):
         self.assertEqual(self.types('things'),
                          ['smallint', 'text', 'real', 'double precision', 'numeric', *['json'] * 4, 'text'])
         self.assertEqual(self.types('payments')[4:], ['boolean', 'integer', 'bigint', 'bigint', 'text'])
+
+    def test_decimals_and_uuids_get_columns_of_their_types(self):
+        self.form(1, 'values')
+        expected = []
+        for totals in ('12.50', '-9999999999999999.99'), ('0.01', None):  # first as existing rows, and then as events
+            for total in totals:
+                self.command('bill', {'total': total, 'state': 'paid'})
+                expected.append({'total': total and decimal.Decimal(total), 'state': 1})
+            if len(expected) == 2:
+                self.start_exporter('bills', 'samples', 'rates')
+            self.catch_up()
+            self.assertEqual(self.select('SELECT total, state FROM bills ORDER BY key'), expected)
+        self.assertEqual((self.types('samples')[0], self.types('rates')), ('uuid', ['text', 'numeric']))
+
+    def test_a_uuid_and_a_decimal_can_be_a_key(self):
+        program, ref = runpy.run_path(sys.argv[3]), uuid.UUID(int=2**127)
+        meanings = {'key': 'struct(a:array16{uuid}(u8),b:i64{scale=2})', 'row': 'optional(array16{uuid}(u8))'}
+        types = program['types_of']({'layout': None, 'previous_row': None, 'meanings': meanings})
+        table = program['Table'](self.db, 'boxes', types)
+        table.make_empty(None)
+        for operation, price in ('put', '1.00'), ('put', '2.00'), ('remove', '1.00'):
+            table.apply(operation, {'key': {'a': str(ref), 'b': price}, 'value': str(ref)})
+        self.assertEqual(self.select('SELECT * FROM boxes'), [{'key_a': ref, 'key_b': 2, 'value': ref}])
 
     def test_a_wrong_name_and_a_dropped_table_leave_nothing_in_the_way(self):
         self.form(1)
