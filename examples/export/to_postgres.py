@@ -2,6 +2,7 @@
 """Keeps a copy of declared tables in PostgreSQL. FLOTILLA_TOKEN may hold a token. docs/integrations.md describes it."""
 import argparse
 import base64
+import contextlib
 import hashlib
 import http.client
 import json
@@ -30,6 +31,13 @@ ADVICE = {400: 'To replace the consumer, run once with --anew.',
           410: 'The journals lack events that the copy needs. Put their files back, or run once with --anew.'}
 
 
+def cause_of(error: Exception) -> str:
+    if isinstance(error, urllib.error.HTTPError):
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            return f'{error.code} {error.read().decode(errors="replace").strip()}'
+    return str(error)
+
+
 class Cluster:
     def __init__(self, members: list[str]) -> None:
         self.urls = [member if '://' in member else f'http://{member}' for member in members]
@@ -51,7 +59,7 @@ class Cluster:
                     if (method, error.code) == ('DELETE', 404):
                         return None
                     sys.exit(f'{method} {path} got {error.code}: {error.read().decode()}{ADVICE.get(error.code, "")}')
-                print(f'{self.urls[0]}: {error}. Trying the next member.', file=sys.stderr)
+                print(f'{self.urls[0]}: {cause_of(error)}. Trying the next member.', file=sys.stderr)
             self.urls.append(self.urls.pop(0))
             time.sleep(0.2)
 

@@ -7,6 +7,7 @@ import glob
 import json
 import math
 import os
+import re
 import runpy
 import shutil
 import signal
@@ -265,9 +266,13 @@ class Postgres(ExportCase):
         self.change(1, 0)
         member.close()
         shutil.rmtree(self.files / 'journal0')
+        for unread in member.directory.glob('journal_spool/*.kept'):
+            unread.unlink()
         member.start(member.program)
         member.wait()
         self.start_exporter()
+        # The archive may only be unmounted, so the exporter waits until someone gives it up.
+        os.makedirs(wait_until('it shows the remedy', lambda: re.search('`mkdir -p (.*?)`', self.said()))[1])
         self.fails_with('(?s)got 410.*--anew')
         self.start_exporter('--anew')
         self.compare()
