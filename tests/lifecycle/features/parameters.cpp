@@ -135,17 +135,15 @@ class Transfers final : public Feature {
     if (!std::exchange(may_have_timers_, false))
       throw Violation("cancelling the timers does not help", error.message());
     if (rollout.target == rollout.edit && world.draw(2) == 0) return may_have_timers_ = true, false;
-    world.say("the operator cancels the timers");
     const std::vector<Bytes> timers = waiting(world.read(0));
-    for (const Bytes& timer : timers) {
-      if (cancel.result(world.call(0, cancel.name(), cancel(timer).args)).value()) meant_.erase(timers_.at(timer));
-    }
-    for (std::size_t member = 0; member < member_count; ++member) world.read(member);
-    world.count("remedy: cancel the timers");
+    cancel_all(world, timers);
     return true;
   }
 
   void finish(World& world) override {
+    // After a rollback, the timers of the added command wait for the operator.
+    const std::vector<Bytes> added = waiting(world.read(0), "book_with_fee");
+    if (!added.empty() && codes_[rollout.installed[0]].signatures.size() == 1) cancel_all(world, added);
     world.wait_until("all timers of transfers have run", [&] { return waiting(world.read(0)).empty(); });
   }
 
@@ -160,10 +158,19 @@ class Transfers final : public Feature {
     codes_.push_back({table, std::move(signatures)});
   }
 
-  std::vector<Bytes> waiting(const ReadTxn& txn) const {
+  void cancel_all(World& world, const std::vector<Bytes>& timers) {
+    world.say("the operator cancels the timers");
+    for (const Bytes& timer : timers) {
+      if (cancel.result(world.call(0, cancel.name(), cancel(timer).args)).value()) meant_.erase(timers_.at(timer));
+    }
+    for (std::size_t member = 0; member < member_count; ++member) world.read(member);
+    world.count("remedy: cancel the timers");
+  }
+
+  std::vector<Bytes> waiting(const ReadTxn& txn, std::string_view command = {}) const {
     std::vector<Bytes> ids;
     for (const auto& timer : txn.timers()) {
-      if (timers_.contains(timer.id)) ids.push_back(timer.id);
+      if (timers_.contains(timer.id) && (command.empty() || timer.command == command)) ids.push_back(timer.id);
     }
     return ids;
   }
