@@ -43,7 +43,7 @@ class Offers final : public TablePart {
     add({}, importable<2>());
     add({"change the scale", "first", Verdict::wrong, {"price", "places", "layout"}, {"rescale by a layout"}},
         importable<4>());
-    add({"rescale by a layout"}, importable<4>(model::layout("finer", up, down)));
+    add({.name = "rescale by a layout", .widens = true}, importable<4>(model::layout("finer", up, down)));
     verbs.push_back({"export", 4, [this](World& world) { save(world); }});
     verbs.push_back({"import", 6, [this](World& world) { load(world); }});
     expected.emplace_back("exports imported");

@@ -60,20 +60,21 @@ class Tickets final : public TablePart {
     const bool appends = !rollout.is_mixed() && versions[rollout.installed[0]].changes_writes;
     // After a rollback, put() would use a sequence that knows nothing of the appended rows.
     if (!appends && (has_appended_ || (rollout.may_have_steps && versions[rollout.edit].changes_writes))) return;
-    if (appends && !std::exchange(has_appended_, true)) newest_ = 0;
+    has_appended_ |= appends;
+    Id& newest = newest_[appends ? rollout.installed[0] : 0];
     const std::size_t member = world.any_running();
     const Facts row = draw_row(world, 0);
     world.say(fmt::format("member {} adds {} to tickets", member, text_of(row)));
     const Result<Id> id =
         open_ticket.result(world.call(member, open_ticket.name(), open_ticket(from_facts<Ticket>(row)).args));
     if (!id) throw Violation("a write is refused without a true cause", id.error().message());
-    if (*id <= newest_ || !meant.emplace(*id, row).second)
+    if (*id <= newest || !meant.emplace(*id, row).second)
       throw Violation("an id is given out twice", std::to_string(*id));
-    newest_ = *id;
+    newest = *id;
     world.count("ids given out");
   }
 
-  Id newest_ = 0;  ///< of the sequence in use
+  std::map<std::size_t, Id> newest_;  ///< of each sequence, by the version that introduces it
   bool has_appended_ = false;
 };
 
