@@ -75,14 +75,20 @@ std::string World::run() {
     if (has_journals()) consume();
     if (has(Family::set_back)) later(between(0s, 20s), [this] { take_image(); });
     const Duration end = formed_ + plan_.until;
-    while (!history_.first_broken() && scheduler_.now() < end && scheduler_.step()) watch();
+    Plan drawn = draw_plan(plan_.seed);
+    drawn.steps = plan_.steps;
+    const bool is_drawn = plan_ == drawn;
+    // Clients issue few commands while faults leave no majority, so such a seed runs for up to twice as long.
+    const auto goes_on = [&] {
+      return scheduler_.now() < end ||
+             (is_drawn && commands_issued() < commands_min && scheduler_.now() < end + plan_.until);
+    };
+    while (!history_.first_broken() && goes_on() && scheduler_.step()) watch();
     if (!history_.first_broken()) heal();
     if (!history_.first_broken()) check_end();
     if (!history_.first_broken() && has_journals()) check_journals();
     if (!history_.first_broken()) history_.check();
-    Plan drawn = draw_plan(plan_.seed);
-    drawn.steps = plan_.steps;
-    if (!history_.first_broken() && plan_ == drawn) check_effort();
+    if (!history_.first_broken() && is_drawn) check_effort();
   } catch (const std::exception& thrown) {  // an assertion in the code under test failed
     broken(thrown.what());
   }
@@ -93,10 +99,14 @@ std::string World::run() {
   return history_.first_broken().value_or("");
 }
 
+std::uint64_t World::commands_issued() const {
+  return history_.operations() + (rollout_ ? rollout_->counts().edits : 0);
+}
+
 /// Fails if too little happened in this seed to prove anything.
 void World::check_effort() {
   const std::uint64_t faults = std::accumulate(counts_.faults.begin(), counts_.faults.end(), std::uint64_t{0});
-  const std::uint64_t commands = history_.operations() + (rollout_ ? rollout_->counts().edits : 0);
+  const std::uint64_t commands = commands_issued();
   if (commands < commands_min) broken(fmt::format("only {} commands were issued", commands));
   if (faults < faults_min) broken(fmt::format("only {} faults struck", faults));
 }

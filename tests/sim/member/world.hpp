@@ -83,6 +83,7 @@ class World {
   void run_until_healed(const char* what, const std::function<bool()>& done, Duration longer = {});
   std::string describe() const;
   void check_end();
+  std::uint64_t commands_issued() const;
   void check_effort();
   void count();
   void note(std::string_view what, const SimMember& member) const;
