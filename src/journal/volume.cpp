@@ -16,29 +16,47 @@ namespace {
 
 constexpr std::string_view volume_magic = "FLOTJRNL";
 constexpr std::uint32_t volume_version = 1;
+/// Has a schema row with a rule or a log-structured index, which a reader of version 1 would take for damage.
+constexpr std::uint32_t ruled_volume_version = 2;
 
 std::uint64_t hash_of(std::string_view bytes) {
   return XXH3_64bits(bytes.data(), bytes.size());
 }
 
-std::string used_schema_rows(const Volume& volume) {
-  if (!volume.schema) return {};
+struct HeadSchema {
+  std::uint32_t version = volume_version;
+  std::string rows;
+
+  void require_version_for(const state::StoredTable& table) {
+    const auto has_runs = [](const state::StoredIndex& index) { return index.is_log_structured.has_value(); };
+    if (table.rule_list || std::ranges::any_of(table.indexes, has_runs)) version = ruled_volume_version;
+  }
+};
+
+HeadSchema used_schema(const Volume& volume) {
+  HeadSchema schema;
   std::set<std::string_view> used;
   volume.each([&](Index, state::EffectRecord record, std::string_view) {
     for (state::Deed deed; state::take_deed(record.deeds, deed);) {
       if (deed.kind == state::Deed::Kind::select) used.insert(deed.table);
+      if (deed.kind != state::Deed::Kind::schema) continue;
+      if (const auto table = state::decode_stored_table(deed.value)) schema.require_version_for(*table);
     }
     return true;
   });
+  if (!volume.schema) return schema;
   std::set<std::string_view> owners;
   for (const std::string_view table : used) {
     if (const std::string* const owner = volume.schema->owner_of(table)) owners.insert(*owner);
   }
   const auto has_notes = [&](std::string_view name) { return volume.schema->notes().meanings.tables.contains(name); };
   if (std::ranges::any_of(owners, has_notes)) owners.insert(state::SchemaNotes::row_name);
-  std::string rows;
-  for (const std::string_view name : owners) Encoder(rows).bytes(name).bytes(encode(volume.schema->find(name)->stored));
-  return rows;
+  for (const std::string_view name : owners) {
+    const state::StoredTable& table = volume.schema->find(name)->stored;
+    Encoder(schema.rows).bytes(name).bytes(encode(table));
+    schema.require_version_for(table);
+  }
+  return schema;
 }
 
 bool decode_schema_rows(Decoder in, Volume& volume) {
@@ -121,9 +139,10 @@ bool is_lasting(const Error& error) {
 }
 
 std::string encode_head(const Volume& volume) {
+  const HeadSchema schema = used_schema(volume);
   std::string fields;
   Encoder(fields)
-      .u32(volume_version)
+      .u32(schema.version)
       .u64(volume.before.index.value)
       .u64(volume.before.digest)
       .u64(volume.last.index.value)
@@ -131,7 +150,7 @@ std::string encode_head(const Volume& volume) {
       .u64(volume.time)
       .u64(volume.agreed.value)
       .u64(hash_of(volume.records.view()))
-      .raw(used_schema_rows(volume));
+      .raw(schema.rows);
   std::string head;
   Encoder(head).raw(volume_magic).u64(hash_of(fields)).bytes(fields);
   return head;
@@ -183,9 +202,10 @@ Result<Volume> decode_volume(const SharedBytes& file) {
   const std::uint64_t head_hash = in.u64();
   Decoder head(in.bytes());
   if (!in.ok() || hash_of(head.rest()) != head_hash) return fail(Errc::damaged, "its head has a wrong checksum");
-  if (const std::uint32_t version = head.u32(); version != volume_version) {
+  if (const std::uint32_t version = head.u32(); version != volume_version && version != ruled_volume_version) {
     return fail(Errc::version_unsupported,
-                fmt::format("it has format version {}, but this program supports only {}", version, volume_version));
+                fmt::format("it has format version {}, but this program supports only {} and {}", version,
+                            volume_version, ruled_volume_version));
   }
   Volume volume{{Index{head.u64()}, head.u64()}, {Index{head.u64()}, head.u64()}, head.u64(), Index{head.u64()}};
   volume.records = {file.owner(), in.rest()};
