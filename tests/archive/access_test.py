@@ -4,6 +4,7 @@
 usage: access_test.py PROGRAM DECLARED_TABLES
 """
 import json
+import re
 import sys
 import unittest
 
@@ -87,6 +88,57 @@ class Mistakes(HistoryCase):
         for words, keys in ((), 'abc'), (('--key', 'b'), 'b'):
             rows = self.log('--table', 't', '--from', begin, '--old-rows', *words).splitlines()
             self.assertEqual(list(map(json.loads, rows)), [{'key': key, 'value': 'old'} for key in keys])
+
+    def test_old_rows_do_not_mix_types(self):
+        self.verb('migrate')
+        self.call(self.served, 'fill', 3)
+        self.call(self.served, 'erase', 1)
+        self.restart(self.served, application('layout'))
+        self.verb('migrate')
+        migrated = self.settle()
+        self.call(self.served, 'erase', 2)
+        self.served.close()
+        search = 'log', self.served.archive, '--table', 'users', '--removals', '--old-rows'
+        end = re.search(r'--to (\d+)', self.refusal(*search))[1]
+        for words, key, is_outdated in (('--to', end), 1, True), (('--from', migrated), 2, False):
+            ran = self.program.attempt(*search, *words)
+            self.assertEqual((json.loads(ran.stdout)['key'], 'Convert these rows' in ran.stderr), (key, is_outdated))
+
+    def test_old_rows_do_not_mix_cents_and_amounts(self):
+        for key, (version, price) in enumerate((('cents', 250), ('amounts', '2.50'))):
+            self.restart(self.served, application(version))
+            self.verb('migrate')
+            self.verb('put', 'prices', key, price)
+            self.verb('del', 'prices', key)
+        self.served.close()
+        self.assertIn('--to', self.refusal('log', self.served.archive, '--table', 'prices', '--removals', '--old-rows'))
+
+    def found_company(self, team, size):
+        self.restart(self.served, application('company'))
+        self.verb('migrate')
+        self.verb('put', 'teams', team, '{}')
+        self.settle()
+        people = [{'key': key, 'value': {'team': team, 'boss': min(key + 1, size), 'pay': 1}}
+                  for key in range(size, 0, -1)]
+        file = self.files / 'people.jsonl'
+        file.write_text('\n'.join(map(json.dumps, people)))
+        self.verb('import', 'people', file)
+        return people
+
+    def test_old_rows_follow_those_that_they_refer_to(self):
+        team = 'red' * 130  # so that the output has more than 1 MiB
+        people = self.found_company(team, 2500)
+        self.verb('del', 'teams', team)
+        self.served.close()
+        rows = self.log('--table', 'people', '--removals', '--old-rows').splitlines()
+        self.assertTrue(list(map(json.loads, rows)) == people, rows[:2])
+
+    def test_only_files_with_rules_have_a_version_that_release_1_1_refuses(self):
+        self.found_company('red', 3)
+        self.served.close()
+        files = [file.read_bytes() for file in self.served.archive.rglob('*.journal')]
+        self.assertEqual({file[20] for file in files if b'is_paid' in file}, {2})
+        self.assertEqual({file[20] for file in files if not re.search(b'teams|people|tasks|locks', file)}, {1})
 
     def test_old_rows_have_all_duplicates(self):
         file = self.files / 'pairs.csv'

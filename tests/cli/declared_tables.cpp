@@ -10,6 +10,7 @@
 //   renamed  has no indexes, calls the city of a user `town`, and gives `relocate` other parameters
 //   timers   has commands that start timers
 //   values   has tables with UUIDs, decimals, enumerations and times, and a sequence
+//   cents    has prices as integers, and `amounts` has them as decimals
 //   company  has tables with rules; `headless` drops one of them, and `misruled` changes two, as it must not
 // With CORRECTABLE in the environment, the program adds model::correctable().
 #include <chrono>
@@ -222,6 +223,12 @@ void add_values(Commands& commands) {
   commands.add(model::Query<Bill(Bill)>{"same"}, [](model::Reader, const Bill& bill) { return bill; });
 }
 
+template <class Price>
+void add_prices(Commands& commands) {
+  static constexpr auto prices = model::table<int, Price>("prices");
+  commands.add(prices).add(model::correctable(prices));
+}
+
 void add_company(Commands& commands) {
   namespace company = model_test::company;
   const auto add = [&](const auto& table) {
@@ -291,6 +298,8 @@ int main(int count, char** arguments) {
       .add(model::import_duplicates());
   if (is_version("payments")) add_payments(commands);
   if (is_version("values")) add_values(commands);
+  if (is_version("cents")) add_prices<std::int64_t>(commands);
+  if (is_version("amounts")) add_prices<value_types::Money>(commands);
   if (is_version("company") || is_version("headless") || is_version("misruled")) add_company(commands);
   if (is_version("clearing")) {
     commands.add("clear",

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <deque>
 #include <memory>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -83,6 +84,7 @@ class ChangeSearch {
 
   Result<void> print_old_rows(const std::string& archive) {
     std::unique_ptr<OldRows> rows;
+    Index last_wanted;
     const auto follow = [&](const model::DurableEvent& event, const model::StoredRange* keys) -> Result<void> {
       if (!rows && keys == nullptr) return {};
       if (!rows) {
@@ -90,13 +92,18 @@ class ChangeSearch {
         if (!opened) return fail(opened.error());
         rows = std::move(*opened);
       }
+      if (keys != nullptr) last_wanted = event.index;
       auto kept = keys == nullptr ? Result<void>() : rows->keep_before(event, *keys, types_.of(event));
       rows->apply(event);
       return kept;
     };
     auto read = each_event(from_, to_, follow);
-    if (read && rows && gaps_.empty()) print(stdout, rows->lines());  // after a gap, a row may be outdated
-    return read;
+    if (!read || !rows || !gaps_.empty()) return read;  // after a gap, a row may be outdated
+    return rows->print_kept().map([&] {
+      if (!fit_after(*rows, last_wanted))
+        print(stderr,
+              "warning: a later migration changed the table's types. Convert these rows before you import them\n");
+    });
   }
 
   const std::vector<std::string>& gaps() const { return gaps_; }
@@ -106,6 +113,17 @@ class ChangeSearch {
  private:
   /// `keys` is nullptr if the options leave the event out.
   using Visit = std::function<Result<void>(const model::DurableEvent&, const model::StoredRange* keys)>;
+
+  /// Whether the rows fit the types of all events from this entry on that can be read.
+  bool fit_after(const OldRows& rows, Index entry) {
+    bool fit = true;
+    std::ignore = reader_.each_page(
+        {.tables = {words_.table}}, entry, reader_.last(), [&](const model::EventPage& page, LogTime) {
+          fit = std::ranges::all_of(page.events, [&](const auto& event) { return rows.fit(types_.of(event)); });
+          return fit;
+        });
+    return fit;
+  }
 
   Result<model::StoredRange> keys_for(const model::DurableEvent& event) {
     if (!words_.key) return model::StoredRange();

@@ -3,11 +3,22 @@
 #include <algorithm>
 #include <utility>
 
+#include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
 #include "datadir/layout.hpp"
 #include "flotilla/row_files.hpp"
 
 namespace flotilla::cli {
+namespace {
+
+/// Whether the JSON of the earlier type means the same in the later one, which may have more fields at its end.
+bool reads_alike(const detail::TypeTree& earlier, const detail::TypeTree& later) {
+  return earlier.field == later.field && earlier.kind == later.kind && earlier.number == later.number &&
+         earlier.scale == later.scale &&
+         std::ranges::mismatch(earlier.parts, later.parts, reads_alike).in1 == earlier.parts.end();
+}
+
+}  // namespace
 
 Result<std::unique_ptr<OldRows>> OldRows::open(const repair::ArchiveRestore& moment, const std::string& table) {
   auto directory = files::ScratchDirectory::make();
@@ -29,16 +40,21 @@ Result<std::unique_ptr<OldRows>> OldRows::open(const repair::ArchiveRestore& mom
   if (std::ranges::count(txn->tables(), table) == 0)
     return fail(Errc::not_found,
                 "the table did not exist before the first of these changes. Use --since, --from or --removals");
-  return std::unique_ptr<OldRows>(new OldRows(std::move(*directory), std::move(*store), std::move(*txn), table));
+  auto recorded = model::recorded_tables(*txn, table);
+  if (!recorded) return fail(recorded.error());
+  return std::unique_ptr<OldRows>(
+      new OldRows(std::move(*directory), std::move(*store), std::move(*txn), table, std::move(*recorded)));
 }
 
 OldRows::OldRows(files::ScratchDirectory directory, std::unique_ptr<state::Store> store, ReadTxn txn,
-                 const std::string& table)
+                 const std::string& table, std::vector<model::RecordedTable> recorded)
     : directory_(std::move(directory)),
       store_(std::move(store)),
       txn_(std::move(txn)),
       table_(txn_.table(table)),
-      has_duplicates_(table_.kind() == TableKind::sorted_duplicates) {}
+      has_duplicates_(table_.kind() == TableKind::sorted_duplicates),
+      recorded_(std::move(recorded)),
+      order_(recorded_, table) {}
 
 std::set<Bytes>& OldRows::values_of(std::string_view key) {
   const auto [at, is_new] = changed_.try_emplace(Bytes(key));
@@ -59,7 +75,14 @@ std::set<Bytes> OldRows::keys_changed_by(const Event& event, const model::Stored
   return all;
 }
 
-Result<void> OldRows::keep_before(const Event& event, const model::StoredRange& keys,
+bool OldRows::fit(const std::optional<model::RecordedTable>& types) const {
+  if (!has_rows_) return true;
+  if (!types_ || !types) return !types_ && !types;
+  return types_->tagged({}) == types->tagged({}) && reads_alike(types_->key_type(), types->key_type()) &&
+         reads_alike(types_->row_type(), types->row_type());
+}
+
+Result<void> OldRows::keep_before(const model::DurableEvent& event, const model::StoredRange& keys,
                                   const std::optional<model::RecordedTable>& types) {
   const auto write = detail::rows::begin_writing({.recorded = types, .has_duplicates = has_duplicates_}, lines_);
   const bool puts = event.operation == Write::Operation::put;
@@ -67,11 +90,37 @@ Result<void> OldRows::keep_before(const Event& event, const model::StoredRange& 
   for (const Bytes& key : keys_changed_by(event, keys)) {
     for (const Bytes& value : values_of(key)) {
       if ((is_one_pair && value != event.value) || !kept_.emplace(key, has_duplicates_ ? value : "").second) continue;
-      if (auto written = write(key, value, lines_); !written) return written;
+      if (!fit(types)) {
+        return fail(
+            Errc::invalid_argument,
+            fmt::format("a migration changed the table's types between these changes, and one file cannot have both. "
+                        "Add --to {} for the earlier rows, and search again from the end of that migration",
+                        event.index.previous().value));
+      }
+      has_rows_ = true;
+      types_ = types;
+      const std::size_t line_start = lines_.size();
+      auto written = write(key, value, lines_);
+      if (written) written = order_.add(event.table, {key, value}, lines_, line_start);
+      if (!written) return written;
     }
   }
   if (puts) kept_.emplace(event.key, has_duplicates_ ? event.value : "");  // a new row is never an old one
   return txn_.error() ? Result<void>(fail(*txn_.error())) : Result<void>();
+}
+
+Result<void> OldRows::print_kept() {
+  for (const std::string& index : order_.indexes()) {
+    for (const KeyValue pair : txn_.table(index).all()) {
+      if (const auto added = order_.add(index, pair, lines_, lines_.size()); !added) return fail(added.error());
+    }
+  }
+  if (txn_.error()) return fail(*txn_.error());
+  const auto flush = [this] {
+    print(stdout, std::exchange(lines_, {}));
+    return Result<void>();
+  };
+  return order_.finish(lines_, flush).and_then(flush).map([this] { print(stderr, order_.warning()); });
 }
 
 void OldRows::apply(const Event& event) {

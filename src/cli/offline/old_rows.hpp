@@ -7,8 +7,11 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
+#include "cli/common/reference_order.hpp"
 #include "files/scratch_directory.hpp"
+#include "flotilla/model/consumers.hpp"
 #include "flotilla/model/recorded.hpp"
 #include "repair/archive_restore.hpp"
 #include "state/store.hpp"
@@ -20,16 +23,18 @@ class OldRows {
  public:
   static Result<std::unique_ptr<OldRows>> open(const repair::ArchiveRestore& moment, const std::string& table);
 
-  /// Keeps the rows among `keys` that the event is about to change, unless they were kept before.
-  [[nodiscard]] Result<void> keep_before(const Event& event, const model::StoredRange& keys,
+  /// Keeps the rows among `keys` that the event is about to change, unless they were kept before. All must have the same types.
+  [[nodiscard]] Result<void> keep_before(const model::DurableEvent& event, const model::StoredRange& keys,
                                          const std::optional<model::RecordedTable>& types);
   void apply(const Event& event);
-  /// The kept rows, as `flotilla export` prints them.
-  const std::string& lines() const { return lines_; }
+  /// Whether the kept rows mean the same in a table with these later types.
+  bool fit(const std::optional<model::RecordedTable>& types) const;
+  /// Prints the kept rows as `flotilla export` does.
+  [[nodiscard]] Result<void> print_kept();
 
  private:
-  OldRows(files::ScratchDirectory directory, std::unique_ptr<state::Store> store, ReadTxn txn,
-          const std::string& table);
+  OldRows(files::ScratchDirectory directory, std::unique_ptr<state::Store> store, ReadTxn txn, const std::string& table,
+          std::vector<model::RecordedTable> recorded);
   std::set<Bytes>& values_of(std::string_view key);
   std::set<Bytes> keys_changed_by(const Event& event, const model::StoredRange& keys) const;
 
@@ -38,6 +43,10 @@ class OldRows {
   const ReadTxn txn_;
   const flotilla::Table table_;
   const bool has_duplicates_;
+  const std::vector<model::RecordedTable> recorded_;
+  ReferenceOrder order_;
+  bool has_rows_ = false;
+  std::optional<model::RecordedTable> types_;  ///< of the last kept row
   bool is_cleared_ = false;
   std::map<Bytes, std::set<Bytes>, std::less<>> changed_;
   std::set<std::pair<Bytes, Bytes>> kept_;  ///< the value counts only with duplicates

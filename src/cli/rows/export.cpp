@@ -8,7 +8,7 @@
 #include "cli/common/bytes.hpp"
 #include "cli/common/connection.hpp"
 #include "cli/common/pipes.hpp"
-#include "cli/rows/reference_order.hpp"
+#include "cli/common/reference_order.hpp"
 #include "cli/rows/targets.hpp"
 #include "cli/rows/transfer.hpp"
 #include "flotilla/model/import.hpp"

@@ -1,4 +1,4 @@
-#include "cli/rows/reference_order.hpp"
+#include "cli/common/reference_order.hpp"
 
 #include <unistd.h>
 
