@@ -310,6 +310,36 @@ class Rules(Case):
         member.run('call', 'set_balance', 7, -1)
         self.check_never_diverged(member)
 
+    def test_the_old_release_uses_an_archive_from_the_first_backup_without_rules(self):
+        archive, restored = self.files / 'archive', self.files / 'restored'
+        member = self.add(new('ruled'), '--journal', archive, '--set', 'journal_interval=10ms')
+        member.wait()
+        member.run('migrate')
+        member.run('consumer', 'create', 'reader', '--table', 'accounts')
+        member.run('call', 'fill', ROWS)
+        restart(member, new('unruled'))
+        member.run('migrate')
+        dropped, usual = member.status()['applied_index'], member.options
+        member.options += '--set', 'journal_backup_interval=1s'
+        restart(member, new('unruled'))
+
+        def has_newer_backup():
+            member.run('call', 'set_balance', 7, 1)
+            return any(int(file.name[:16]) > dropped for file in archive.rglob('*.backup'))
+        wait_until('there is a newer backup', has_newer_backup)
+        member.run('follow', 'reader', '--once')
+        member.options = usual
+        restart(member, old('wider'))
+        member.run('call', 'set_balance', 7, -1)
+        wait_until('the consumer goes on', lambda: '"balance":-1' in member.run('follow', 'reader', '--once'))
+        member.close()
+        self.assertIn('format version 2', member.program.attempt('verify', archive).stdout)
+        new('unruled').run('verify', archive)
+        member.program.run('restore', archive, restored)
+        with Member(old('wider'), restored) as copy:
+            copy.wait()
+            self.assertEqual(account(copy, 7)['balance'], -1)
+
 
 class SortedRuns(Case):
     def begin_building(self, release):
