@@ -12,7 +12,7 @@ import tempfile
 import unittest
 
 import contents
-from program import Member, Program, require
+from program import Member, Program, require, wait_until
 
 GOLDEN = pathlib.Path(__file__).with_name('tables.tar.xz')
 ROWS = 3000
@@ -59,6 +59,12 @@ def record(files):
         member.run('call', 'set_balance', 7, 70)
         member.run('backup', files / 'backup')
         member.run('call', 'fill', 0)
+    with Member(program('complete'), files / 'journaled', '--journal', files / 'archive') as member:
+        wait_until('the archive has a backup', lambda: any(files.rglob('*.backup')))
+        fill(member)
+        member.run('migrate')
+        member.run('call', 'set_balance', 7, 70)
+        member.close()
     with Member(program('first'), files / 'first') as member:
         fill(member)
         interrupt_migration(member, 'by_name')
@@ -70,7 +76,7 @@ def record(files):
         member.wait()
         interrupt_migration(member, 'customers')
     with tarfile.open(GOLDEN, 'x:xz') as archive:
-        for name in 'backup', 'complete', 'first', 'moved':
+        for name in 'archive', 'backup', 'complete', 'first', 'moved':
             archive.add(files / name, name)
 
 
@@ -121,6 +127,12 @@ class Golden(unittest.TestCase):
     def test_a_restored_backup_has_its_rows_and_keeps_its_rules(self):
         program('complete').run('restore', self.files / 'backup', self.files / 'restored')
         self.check_complete(self.start('complete', 'restored'))
+
+    def test_a_journal_with_rules_is_restored(self):
+        program('complete').run('restore', self.files / 'archive', self.files / 'restored')
+        member = self.start('complete', 'restored')
+        self.assertEqual(member.run('migrate'), 'There is nothing to do.\n')
+        self.check_rows_and_indexes(member, 'accounts', balances(ROWS))
 
     def test_the_log_alone_gives_the_same_bytes(self):
         expected = contents.of_file(self.files / 'backup')
