@@ -459,6 +459,7 @@ Result<void> Store::install(const std::filesystem::path& directory, const std::f
         fmt::format("the snapshot ends at entry {}, but the database already includes entry {}; nothing was changed",
                     (*received)->applied().index.value, applied().index.value));
   }
+  if (fenced() && !damage()) parts_->program.forget_previous();
   if (auto fits = check_on(**received, parts_->program, &OwnProgram::check_snapshot); !fits) return fits;
   return adopt(**received, publish);
 }

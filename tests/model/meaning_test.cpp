@@ -268,6 +268,13 @@ TEST_CASE("a member that has missed a timer does not go on with a program that w
     REQUIRE_OK(db.call(0, plan));
     db.kill(0);
   }
+  SUBCASE("its checkpoint is from an earlier run of the wrong program") {
+    REQUIRE_OK(db.open(paying<FromTo>()));
+    REQUIRE_OK(db.open(paying<ToFrom>()));
+    REQUIRE_OK(db.call(0, plan));
+    db.run_for(200ms);
+    db.kill(0);
+  }
   REQUIRE_OK(db.open(paying<FromTo>()));
   REQUIRE(db.run_until([&] { return db.status(0).fault.has_value(); }));
   CHECK(says(db.status(0).fault.value(), "a timer waits with the old ones"));

@@ -34,6 +34,8 @@ class OwnProgram {
 
   /// For a member that has run before. `accepts_changes`: see Options::accept_changed_schema.
   void resume(NodeId self, bool accepts_changes);
+  /// For a member that could not apply its log. The rest may record a later program than the one that the start has seen.
+  void forget_previous() { is_unchanged_ = false; }
   std::shared_ptr<const ProgramNotes> notes() const { return notes_; }
   Others others(const std::shared_ptr<const Nodes>& nodes) const;
 
