@@ -78,10 +78,12 @@ std::string describe(const Status& status) {
     members += fmt::format("{}{}@{}@{}", members.empty() ? "" : ",", one.id.value, one.address, one.voter ? 1 : 0);
   }
   return fmt::format(
-      "id={} role={} term={} leader={} first={} last={} applied={} snapshots={} fault={} diverged={} members={}",
+      "id={} role={} term={} leader={} first={} last={} applied={} snapshots={} fault={} diverged={} members={} "
+      "checks={}",
       status.node_id.value, to_string(status.role), status.term.value, status.leader ? status.leader->id.value : 0,
       status.first_index.value, status.last_index.value, status.applied_index.value, status.snapshots_installed,
-      status.fault ? status.fault->code().value() : 0, status.diverged ? status.diverged->code().value() : 0, members);
+      status.fault ? status.fault->code().value() : 0, status.diverged ? status.diverged->code().value() : 0, members,
+      status.checks_done);
 }
 
 class Service {

@@ -277,6 +277,12 @@ def rot(cluster):
     for member in damaged:
         while member.ask(f"read local register {value[8:]}") != [value] and time.monotonic() < end:
             time.sleep(0.1)
+        # A write may have copied the page just before the flip. The old page is then still in the checkpoint, and in the
+        # snapshot of a running check, which must not find it during the next nemesis.
+        member.ask("checkpoint", 30)
+        checks = int(member.status(20)["checks"])
+        while int(member.status(20)["checks"]) < checks + 2 and time.monotonic() < end:
+            time.sleep(0.1)
     cluster.expect(time.monotonic() < end, "a flipped bit was not repaired")
 
 
