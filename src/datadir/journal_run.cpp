@@ -18,6 +18,11 @@ files::Cancelled cancelled_after(std::chrono::seconds span) {
   return [end = std::chrono::steady_clock::now() + span] { return std::chrono::steady_clock::now() >= end; };
 }
 
+Result<std::uint64_t> last_log_time(const state::Applied& applied, log::Log& log) {
+  if (log.last_index() <= applied.index) return applied.time;
+  return log.read(log.last_index(), 1).map([&](const auto& last) { return std::max(applied.time, last.at(0).time); });
+}
+
 }  // namespace
 
 bool awaits_archive(files::FileSystem& files, const Options& options, const state::Store& store) {
@@ -29,14 +34,17 @@ bool awaits_archive(files::FileSystem& files, const Options& options, const stat
 Result<std::shared_ptr<journal::Journal>> attach_journal(const Surroundings& surroundings, const Options& options,
                                                          const Identity& identity, state::Store& store, log::Log& log) {
   const state::Applied& applied = store.applied();
-  auto journal = journal::Journal::open(
-      surroundings.files, options,
-      {identity.node_id, {applied.index, applied.digest}, log.last_index(), surroundings.archive});
+  const auto log_time = last_log_time(applied, log);
+  auto journal = journal::Journal::open(surroundings.files, options,
+                                        {.member = identity.node_id,
+                                         .applied = {applied.index, applied.digest},
+                                         .log_end = log.last_index(),
+                                         .archive = surroundings.archive,
+                                         .time = std::max(surroundings.wall_clock, log_time.value_or(applied.time))});
   if (!journal) return fail(journal.error());
   if (options.accept_changed_replay && log.last_index() > applied.index) {
-    const auto last = log.read(log.last_index(), 1);
-    if (!last) return fail(last.error());
-    (*journal)->expect(log.recovered().marks, identity.cluster_id, std::max(applied.time, last->at(0).time));
+    if (!log_time) return fail(log_time.error());
+    (*journal)->expect(log.recovered().marks, identity.cluster_id, *log_time);
   }
   store.record_effects((*journal)->backlog());
   return std::move(*journal);

@@ -22,7 +22,8 @@ struct Surroundings {
   bool prepare_ahead = true;  ///< see log::LogOptions
   /// See state::CommandTrace. Its file is mapped, so simulated disks would not see its writes.
   bool traces_commands = false;
-  files::FileSystem* archive = nullptr;  ///< see journal::Journal::Start
+  files::FileSystem* archive = nullptr;   ///< see journal::Journal::Start
+  std::uint64_t wall_clock = UINT64_MAX;  ///< microseconds since the epoch; only a member that will run needs it
 };
 
 /// Opens Options::data_dir and begins a new run of its member. If the directory holds no member yet, it creates one.

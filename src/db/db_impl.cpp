@@ -133,7 +133,8 @@ Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& co
                                    .random = random_bits(),
                                    .session = random_bits() | 1,
                                    .traces_commands = true,
-                                   .archive = &files::posix_file_system()},
+                                   .archive = &files::posix_file_system(),
+                                   .wall_clock = wall_clock()},
                                   options, commands);
     });
   };

@@ -48,12 +48,13 @@ Span trusted_span(const Chain& chain) {
 
 }  // namespace
 
-Archiver::Archiver(const Parts& parts, NodeId member, const DigestAt& applied)
+Archiver::Archiver(const Parts& parts, NodeId member, const DigestAt& applied, std::uint64_t start_time)
     : files_(parts.archive),
       local_(parts.local),
       options_(parts.options),
       lineage_(parts.lineage),
       member_(member),
+      start_time_(start_time),
       view_{.anchor = {applied.index, applied.digest}} {}
 
 Result<void> Archiver::begin_round(const ClusterId& cluster) {
@@ -212,18 +213,19 @@ Result<bool> Archiver::continues(const Parcel& parcel) {
 }
 
 /// The copy became live with the first entry after its log that advanced the time, which the first one of a term does not.
-/// If that is not known, the end of the other branch must do.
+/// If that is not known, the end of the other branch must do, unless its clock was ahead of the start of this run.
 Result<void> Archiver::record_old_copy(const Parcel& parcel, Index shared, bool is_exact) {
   const std::uint64_t end_time = own().usable_end().time;
   const auto before = is_exact ? Stamps(files_).at(own(), parcel.volume.before.index) : std::nullopt;
   std::uint64_t previous = before && before->time != 0 ? before->time : end_time;
-  std::uint64_t time = end_time;
+  const std::uint64_t estimate = std::min(end_time, start_time_);
+  std::uint64_t time = estimate;
   parcel.volume.each([&](Index index, const state::EffectRecord& record, std::string_view) {
     const bool is_new = std::exchange(previous, record.time) < record.time && index > std::max(shared, parcel.log_end);
     if (is_new) time = record.time - 1;
     return !is_new;
   });
-  if (parcel.number == 0 && !is_exact) time = std::max(time, end_time);  // it may be from before the copy was made
+  if (parcel.number == 0 && !is_exact) time = std::max(time, estimate);  // it may be from before the copy was made
   return lineage_.add({Fork::Kind::old_copy, cluster_, shared, time});
 }
 

@@ -25,7 +25,8 @@ class Archiver {
     const Options& options;
     OwnLineage& lineage;
   };
-  Archiver(const Parts& parts, NodeId member, const DigestAt& applied);
+  /// `start_time`: see Journal::Start::time.
+  Archiver(const Parts& parts, NodeId member, const DigestAt& applied, std::uint64_t start_time);
 
   // archiver.cpp. A round consists of these three steps. After an error, the next one may repeat the last parcel.
 
@@ -96,6 +97,7 @@ class Archiver {
   const Options& options_;
   OwnLineage& lineage_;
   const NodeId member_;
+  const std::uint64_t start_time_;
   ClusterId cluster_;
   bool is_loaded_ = false;
   bool is_noted_ = false;         ///< the data directory names this archive

@@ -31,7 +31,7 @@ Journal::Journal(files::FileSystem& files, Options options, const Start& start)
       lineage_(files, options_.data_dir),
       backlog_(options_.journal_memory_bytes_max),
       spool_(files, options_),
-      archiver_({archive_files(), files, options_, lineage_}, start.member, start.applied),
+      archiver_({archive_files(), files, options_, lineage_}, start.member, start.applied, start.time),
       finder_({reading_ ? *reading_ : files, files, options_, lineage_}, archiver_),
       passed_(start.applied.index) {}
 

@@ -28,6 +28,7 @@ class Journal {
     DigestAt applied = {};
     Index log_end = {};
     files::FileSystem* archive = nullptr;  ///< if set, the archive is there, and its calls get deadlines
+    std::uint64_t time = UINT64_MAX;       ///< the log time from which this run goes on
   };
   /// Does not touch the archive, which may hang. Without Options::journal_dir, the records stay in the spool.
   static Result<std::unique_ptr<Journal>> open(files::FileSystem& files, const Options& options, const Start& start);

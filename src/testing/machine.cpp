@@ -29,9 +29,12 @@ Result<void> Machine::start(const Commands& commands) {
   files_->read_again();
   Options database = options_;
   database.listen = address();
-  auto opened = member::Member::open(
-      {.files = *faulty_, .random = scheduler_.random(), .session = scheduler_.random() | 1, .prepare_ahead = false},
-      database, commands);
+  auto opened = member::Member::open({.files = *faulty_,
+                                      .random = scheduler_.random(),
+                                      .session = scheduler_.random() | 1,
+                                      .prepare_ahead = false,
+                                      .wall_clock = true_time() + options_.clock_ahead},
+                                     database, commands);
   if (!opened) return fail(opened.error());
   std::shared_ptr<net::SecretFile> secrets;
   if (!database.secret_file.empty()) secrets = net::SecretFile::open(database.secret_file).value();

@@ -54,6 +54,20 @@ TEST_CASE("an abandoned branch is not the newest one, even if its clock was ahea
   CHECK(source.restored_at() == newest);
 }
 
+TEST_CASE("the later of two branches has a time that both cover, even if its first file does not advance the time") {
+  Branching source;
+  source.work.clock_ahead = 9'000'000;
+  source.advance(30);
+  source.go_back(1'000'000);
+  source.work.clock_ahead = 0 - std::uint64_t{10'000};  // like the first entry of a term
+  source.advance(1);
+  source.work.clock_ahead = 1'000'000;
+  const DigestAt wanted = source.advance(4);
+  source.advance(5);
+  CHECK(source.restored_at(1'250'000) == wanted);
+  CHECK_FALSE(source.has_warned("has since abandoned"));
+}
+
 TEST_CASE("a return to the original directory is a fork too") {
   Branching source;
   source.advance(30);

@@ -23,7 +23,9 @@ struct Journaled {
   }
   void start(NodeId member) {
     std::filesystem::create_directory(options.data_dir);
-    journal = journal::Journal::open(files::posix_file_system(), options, {member, newest(), applied()}).value();
+    const std::uint64_t time = work.clock_ahead + 10'000 * applied().value;
+    journal = journal::Journal::open(files::posix_file_system(), options, {member, newest(), applied(), nullptr, time})
+                  .value();
     work.store->record_effects(journal->backlog());
   }
   Index applied() const { return work.store->applied_index(); }
