@@ -86,6 +86,8 @@ class Tracer {
     Index& known = ancestors_[cluster.text()];
     known = std::max(known, last);
   }
+  /// The history has left this cluster at that log time.
+  void leave(const ClusterId& cluster, std::uint64_t time) { left_at_[cluster.text()] = time; }
 
   /// Also adopts all chains to which digests lead from there.
   void adopt(Part& part, Index through, Index confirmed = {}) {
@@ -142,13 +144,21 @@ class Tracer {
     for (const Departure& one : departures_) {
       if (one.abandons(chain) || one.outlives(chain)) last = std::min(last, one.fork.index);
     }
-    return last;
+    return is_too_late(chain, last) ? Index() : last;
+  }
+
+  /// The log time of a history never falls. So such an entry is of another branch, even if no chain here records that fork.
+  bool is_too_late(const Chain& chain, Index index) {
+    const auto left = left_at_.find(chain.cluster.text());
+    if (left == left_at_.end() || chain.usable_end().time <= left->second) return false;
+    return stamps_.at(chain, index).value_or(Stamp()).time > left->second;
   }
 
   Stamps& stamps_;
   std::vector<Departure> departures_;
   std::vector<Part> parts_;
   std::map<std::string, Index> ancestors_;
+  std::map<std::string, std::uint64_t> left_at_;
 };
 
 /// Removes the branches that began after `time`, and returns whether there were any.
@@ -224,7 +234,11 @@ Result<std::vector<Chain>> history_of(files::FileSystem& files, std::vector<Chai
   for (auto fork = lineage.rbegin(); fork != lineage.rend(); ++fork) {
     last = std::min(last, fork->index);
     tracer.descend_from(fork->parent, last);
-    if (fork->kind == Fork::Kind::changed_replay) tracer.add(*fork);
+    if (fork->kind == Fork::Kind::changed_replay) {
+      tracer.add(*fork);
+    } else if (fork->kind != Fork::Kind::old_copy) {
+      tracer.leave(fork->parent, fork->time);
+    }
   }
   for (Tracer::Part& part : tracer.parts()) {
     const auto stamp = anchor.digest ? stamps.at(*part.chain, anchor.index) : std::nullopt;

@@ -96,6 +96,20 @@ TEST_CASE("an abandoned branch does not stand in for lost files") {
   CHECK_FALSE(source.restore(Index{25}));
 }
 
+TEST_CASE("a restored database does not take a later branch of its parent for its past") {
+  Branching source;
+  source.work.clock_ahead = 1'000'000;
+  source.advance(10);
+  const auto history_after_restore_at = [&](std::uint64_t time) {
+    const journal::Fork restore{journal::Fork::Kind::restore, Journaled::cluster, Index{46}, time};
+    return journal::history_of(files::posix_file_system(), source.chains(), ClusterId{3, 4}, {Index{50}, std::nullopt},
+                               {restore})
+        .value();
+  };
+  CHECK(history_after_restore_at(1'299'999).empty());
+  CHECK(history_after_restore_at(1'300'000).at(0).usable_end().last == Index{30});
+}
+
 TEST_CASE("a restore takes a side only if a majority has confirmed it") {
   Branching source;
   source.work.apply(10);
