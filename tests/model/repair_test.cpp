@@ -61,6 +61,22 @@ TEST_CASE("a lossy layout leaves a unique index with the keys of the converted r
   REQUIRE_OK(db.settle());
 }
 
+TEST_CASE("a program starts again after it has overwritten the last row that its lossy layout changes") {
+  Life db(shop(items(by_price())));
+  REQUIRE_OK(db.call(0, fill, 200));
+  const auto table = items(unsigned_prices, by_price());
+  REQUIRE_OK(db.open(shop(table)));
+  REQUIRE_OK(db.call(0, set, 100, 100));
+  for (int start = 0; start < 2; ++start) {
+    REQUIRE_OK(db.open(shop(table)));
+    CHECK_THROWS_WITH(table(db.txn()).by(by_price()), doctest::Contains("it differs from its rows"));
+  }
+  REQUIRE_OK(db.migrate(0));
+  CHECK(keys_of(table(db.txn()).by(by_price(), 100)) == std::vector{100});
+  CHECK(keys_of(table(db.txn()).by(by_price(), -100)).empty());
+  REQUIRE_OK(db.settle());
+}
+
 /// Stands for an edit that affects none of the rows which a start reads.
 Price unseen = exact;
 constexpr Price unseen_price = [](const Item& item) { return unseen(item); };

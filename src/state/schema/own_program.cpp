@@ -49,6 +49,14 @@ std::optional<std::string> retyped_timer(const ReadTxn& txn, const std::set<std:
   return std::nullopt;
 }
 
+TableParts losing_in(const Nodes& nodes) {
+  TableParts layouts;
+  for (const auto& [id, shapes] : nodes.shapes) {
+    if (auto notes = ProgramNotes::in(shapes)) layouts.merge(notes->losing);
+  }
+  return layouts;
+}
+
 }  // namespace
 
 OwnProgram::OwnProgram(const Commands& commands, LogSink log_sink)
@@ -85,7 +93,8 @@ void OwnProgram::warn(const std::string& line) {
 
 Result<void> OwnProgram::check_checkpoint(const Data& data) {
   if (auto same = check_meanings(data, true); !same) return same;
-  const auto found = check_program(data.txn, detail::Declarations::of(commands_), accepts_changes_);
+  const auto found =
+      check_program(data.txn, detail::Declarations::of(commands_), accepts_changes_, losing_in(data.nodes));
   if (!found) return fail(found.error());
   for (const auto& [table, index] : found->unmaintained) {
     if (!others_in(data.nodes).have_notes) {
@@ -106,7 +115,8 @@ Result<void> OwnProgram::check_checkpoint(const Data& data) {
 
 Result<void> OwnProgram::check_snapshot(const Data& data) {
   if (auto same = check_meanings(data, false); !same) return same;
-  const auto found = check_program(data.txn, detail::Declarations::of(commands_), accepts_changes_);
+  const auto found =
+      check_program(data.txn, detail::Declarations::of(commands_), accepts_changes_, losing_in(data.nodes));
   if (!found) return fail(found.error());
   // The other members learn of these two only from what a start has found.
   for (const auto& layout : found->losing) {

@@ -249,7 +249,8 @@ Result<void> verify_indexes(const ReadTxn& txn, const detail::Declarations& prog
   return {};
 }
 
-Result<Sampled> check_program(const ReadTxn& txn, const detail::Declarations& program, bool accepts_changes) {
+Result<Sampled> check_program(const ReadTxn& txn, const detail::Declarations& program, bool accepts_changes,
+                              const TableParts& were_losing) {
   Sampled sampled;
   const auto compare = [&](const detail::TableDeclaration& table, const StoredTable& stored,
                            const detail::IndexDeclaration& own, const StoredIndex& index) -> Difference {
@@ -261,6 +262,11 @@ Result<Sampled> check_program(const ReadTxn& txn, const detail::Declarations& pr
     const KnownTable& known = *schema_of(txn)->find(table.name);
     known.doubt_about(*known.stored.index(index.name)) = true;
     if (is_dropped) return sampled.unmaintained.emplace(table.name, index.name), std::nullopt;
+    // A write that leaves the converted keys as they are does not remove the stored ones.
+    for (const auto& layout : were_losing) {
+      const auto is_it = [&](const auto& format) { return format.is_lossy && format.layout == layout.second; };
+      if (layout.first == table.name && awaits_layout(table, &stored, is_it)) sampled.losing.insert(layout);
+    }
     const bool is_mended = accepts_changes || schema_of(txn)->notes().comparisons.contains(table.name) ||
                            std::ranges::count(sampled.losing, table.name, &TableParts::value_type::first) > 0;
     if (is_mended) sampled.differences.push_back(*std::exchange(found, std::nullopt));

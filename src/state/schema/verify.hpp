@@ -24,8 +24,9 @@ struct Sampled {
 };
 /// Checks a program before it starts: its types, and with some rows, that its layouts lose nothing and its indexes still
 /// have the same keys. Errors: version_unsupported; damaged, if that is why an index differs.
+/// `were_losing`: what members have found at their last start. Commands may have overwritten those rows since.
 [[nodiscard]] Result<Sampled> check_program(const ReadTxn& txn, const detail::Declarations& program,
-                                            bool accepts_changes);
+                                            bool accepts_changes, const TableParts& were_losing);
 
 /// Compares all ready indexes with their rows in short steps, and puts those in doubt that differ. Each row and each pair is judged
 /// within one transaction, so commands may run between the steps. Thread: one at a time.
