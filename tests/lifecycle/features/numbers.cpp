@@ -38,13 +38,9 @@ class Accounts final : public TablePart {
     const std::size_t member = world.any_running();
     if (rollout.installed[member] == 0) return;
     world.count("large numbers");
-    const std::uint64_t starts = world.starts_of(member);
     const Result<Bytes> result = put(world, member, row_with(fortune));
     // The old program cuts the number itself. Beside it, the new one must store the same, and tell its caller.
-    // A retry after a crash gets the result that both programs have stored, so only the members' logs tell.
-    const auto tells = [](const std::string& line) { return says(line, {"row 40 of accounts", "was cut off"}); };
-    const bool is_retry = rollout.is_mixed() && world.starts_of(member) != starts;
-    if (result ? is_retry && std::ranges::any_of(world.warnings(), tells) : result.error() == Errc::already_applied)
+    if (!result && result.error() == Errc::already_applied)
       meant[40] = row_with(static_cast<std::int32_t>(fortune)).at(40);
   }
 
