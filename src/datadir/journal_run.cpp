@@ -34,7 +34,7 @@ bool awaits_archive(files::FileSystem& files, const Options& options, const stat
 Result<std::shared_ptr<journal::Journal>> attach_journal(const Surroundings& surroundings, const Options& options,
                                                          const Identity& identity, state::Store& store, log::Log& log) {
   const state::Applied& applied = store.applied();
-  const auto log_time = last_log_time(applied, log);
+  const auto log_time = last_log_time(applied, log);  // the log repeats an error to its next user
   auto journal = journal::Journal::open(surroundings.files, options,
                                         {.member = identity.node_id,
                                          .applied = {applied.index, applied.digest},

@@ -29,7 +29,7 @@ struct ProgramNotes {
   TableParts dropped = {};                                          ///< indexes
   TableParts retired = {};                                          ///< those of them that it cannot maintain
   TableParts widening = {};                                         ///< layouts that make an integer wider
-  TableParts losing = {};  ///< layouts that discard something of a row that was stored at its start
+  TableParts losing = {};  ///< layouts that discard something of a row that was stored at this or an earlier start
 
   /// Has all that does not depend on the data.
   static ProgramNotes of(const Commands& commands);
