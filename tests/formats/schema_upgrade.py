@@ -174,7 +174,9 @@ class MixedVoters(Case):
         leader, other, _ = self.cluster(*releases)
         self.roll_out('wider', releases)
         for number, caller in enumerate(self.members):
-            attempt(caller, 'call', 'set_balance', number, LARGE)  # only a new member reports the loss
+            for member, release in zip(self.members, releases):
+                answer = attempt(member, 'call', 'set_balance', number, LARGE, '--request-id', f'large {number}')
+                self.assertEqual('was cut off' in answer.stdout + answer.stderr, release is new)
             self.assertEqual(account(caller, number)['balance'], TRUNCATED)
         fail_a_timer(leader)
         self.assertEqual(len(self.check_without_copies()['timers']), 1)

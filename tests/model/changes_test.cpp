@@ -262,6 +262,34 @@ TEST_CASE("one layout changes a nested structure and widens a number, and no cal
   CHECK(std::pair(first.rounds, first.cents) == std::pair(12, 5L));
 }
 
+TEST_CASE("a retry hears of a number that was cut off, from each member that had the new program") {
+  Life db(bank<old_accounts>(), 3);
+  REQUIRE_OK(db.open(bank<accounts>(), 0));
+  REQUIRE_OK(db.open(bank<accounts>(), 1));
+  const auto deposit_on = [&](std::size_t member) {
+    const auto call = deposit((std::int64_t{1} << 32) + 5);
+    std::optional<Result<Bytes>> answer;
+    db.command(member, call.name, call.views(), [&](Result<Bytes> result) { answer = std::move(result); },
+               {.request_id = "deposit 1"});
+    REQUIRE(db.run_until([&] { return answer.has_value(); }));
+    return answer.value_or(Bytes());
+  };
+  constexpr std::string_view caveat = "took effect, but the number 4294967301 in the row 1 of accounts";
+  CHECK_SAYS(deposit_on(0), caveat);
+  CHECK_SAYS(deposit_on(0), caveat);
+  CHECK_SAYS(deposit_on(1), caveat);
+  REQUIRE_OK(deposit_on(2));  // the old program means to wrap around
+  db.kill(0);
+  REQUIRE_OK(db.start(0));
+  CHECK_SAYS(deposit_on(0), caveat);
+  REQUIRE_OK(db.settle());
+  db.upgrade(bank<accounts>());
+  REQUIRE_OK(db.migrate(0));
+  CHECK_SAYS(deposit_on(1), caveat);
+  REQUIRE_OK(db.settle());
+  CHECK(accounts(db.txn()).at(1).total.cents == 5);
+}
+
 struct Post {
   int author = 0;
   int time = 0;

@@ -23,6 +23,7 @@
 #include "state/copies/content.hpp"
 #include "state/lmdb/space.hpp"
 #include "state/lmdb/writes.hpp"
+#include "state/rows/caveats.hpp"
 #include "state/rows/rows.hpp"
 #include "state/rows/timers.hpp"
 #include "state/schema/references.hpp"
@@ -68,6 +69,12 @@ bool leaves_request_open(const CommandPayload& payload, const Error& error) {
 /// Whether the caller has given the call a request id.
 bool is_named(const CommandPayload& payload) {
   return !payload.request.is_timer() && !payload.request.id.empty();
+}
+
+/// Changes only this member's answer. What all members remember of the call stays as it is.
+void add_caveat(Outcome& outcome, const std::string& caveat) {
+  if (outcome.result && !caveat.empty())
+    outcome.result = fail(Errc::already_applied, "the command took effect, but " + caveat);
 }
 
 }  // namespace
@@ -220,9 +227,16 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
   if (is_named(payload)) {
     auto before = ended_before(entry);
     if (!before) return fail(before.error());
-    const int code = *before ? parts_.requests.prolong(rows(), payload.request, time_of(entry)) : 0;
-    if (code != 0) return fail(lmdb::error_of(code, "remember a request for longer"));
-    if (*before) return finish(entry, std::move(**before));
+    if (*before) {
+      int code = parts_.requests.prolong(rows(), payload.request, time_of(entry));
+      if (code != 0) return fail(lmdb::error_of(code, "remember a request for longer"));
+      std::string caveat;
+      code = (*before)->result ? find_caveat(rows(), payload.request.id, caveat) : 0;
+      if (code != 0) return fail(lmdb::error_of(code, "read a request"));
+      finish(entry, std::move(**before));
+      add_caveat(outcomes_.back(), caveat);
+      return BatchStep::done;
+    }
   }
   if (!*refusal && parts_.safeguards.skipped.contains(id_of(entry))) {
     return execute(*command, entry, skipped_error(payload.name, entry.index));
@@ -261,15 +275,16 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
   if (!ending->result && parts_.effects != nullptr) parts_.effects->cut(effects_before);
   if (const int code = payload.request.is_timer() && ending->is_early ? keep_timer() : 0; code != 0)
     return fail(lmdb::error_of(code, "keep a timer"));
+  const std::string& caveat = state_.findings().caveat;
   if (is_named(payload) && (ending->result || !leaves_request_open(payload, ending->result.error()))) {
-    const int code =
+    int code =
         parts_.requests.store(rows(), payload, entry.index, time_of(entry), ending->result, ending->replicated_text);
+    if (code == 0 && ending->result && !caveat.empty())
+      code = store_caveat(rows(), entry.index, payload.request.id, caveat);
     if (code != 0) return fail(lmdb::error_of(code, "remember a request"));
   }
-  const bool has_caveat = ending->result && !state_.findings().caveat.empty();
   finish(entry, std::move(*ending));
-  if (has_caveat)
-    outcomes_.back().result = fail(Errc::already_applied, "the command took effect, but " + state_.findings().caveat);
+  add_caveat(outcomes_.back(), caveat);
   return BatchStep::done;
 }
 
@@ -449,8 +464,11 @@ Result<void> Batch::write_rows() {
   int code = parts_.sessions.write(rows);
   if (code == 0) code = state_.write_checksums();
   if (code == 0) {
-    const std::size_t count = (applied_.index - before_) * Requests::removed_per_entry;
-    code = parts_.requests.end_batch(rows, applied_.time, count + sweeps_ * Requests::removed_per_sweep);
+    const std::size_t count =
+        (applied_.index - before_) * Requests::removed_per_entry + sweeps_ * Requests::removed_per_sweep;
+    const bool may_forget = applied_.time >= parts_.requests.next_expiry();
+    code = parts_.requests.end_batch(rows, applied_.time, count);
+    if (code == 0 && may_forget) code = remove_caveats(rows, count);
   }
   if (code == 0) {
     code = rows.put(applied_key, encode(AppliedRow{applied_.index, applied_.term, applied_.time,

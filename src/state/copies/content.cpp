@@ -16,6 +16,7 @@
 #include "state/lmdb/lock_file.hpp"
 #include "state/lmdb/page.hpp"
 #include "state/lmdb/read_ahead.hpp"
+#include "state/rows/caveats.hpp"
 #include "state/rows/checksums.hpp"
 #include "state/rows/requests.hpp"
 #include "state/rows/rows.hpp"
@@ -43,6 +44,7 @@ bool is_sound_row(std::string_view key, std::string_view value) {
   if (key.starts_with(expiry_prefix)) {
     return key.size() == expiry_key(0, Index{}).size() && !value.empty() && value.size() <= request_id_bytes_max;
   }
+  if (key.starts_with(caveat_prefix)) return is_sound_caveat(key, value);
   if (key.starts_with(timer_prefix)) return is_sound_timer(key, value);
   if (key.starts_with(schema_prefix)) return decode_stored_table(value).has_value();
   return true;
@@ -361,7 +363,7 @@ void Walk::take_row(std::uint64_t number, const StoredRow& row, const Place& in)
   if (!row.is_intact()) content_.damaged_tables = {reserved_table};
   // There may be many of these rows, and nothing here needs them.
   if (key.starts_with(session_prefix) || key.starts_with(request_prefix) || key.starts_with(expiry_prefix) ||
-      key.starts_with(timer_prefix))
+      key.starts_with(caveat_prefix) || key.starts_with(timer_prefix))
     return;
   rows_.emplace(key, row.value());
 }

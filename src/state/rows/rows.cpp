@@ -74,6 +74,10 @@ std::string expiry_key(std::uint64_t expires, Index index) {
   return key;
 }
 
+std::string caveat_key(Index index) {
+  return id_key(caveat_prefix, index.value);
+}
+
 std::string timer_key(std::uint64_t due, Index index, std::uint64_t number) {
   std::string key = id_key(timer_prefix, due);
   append_ordered(key, index.value);

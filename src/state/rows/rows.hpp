@@ -37,6 +37,7 @@ inline constexpr std::string_view session_prefix = "session/";
 inline constexpr std::string_view node_prefix = "node/";
 inline constexpr std::string_view request_prefix = "request/";
 inline constexpr std::string_view expiry_prefix = "expiry/";
+inline constexpr std::string_view caveat_prefix = "caveat/";
 inline constexpr std::string_view timer_prefix = "timer/";
 inline constexpr std::string_view schema_prefix = "schema/";
 
@@ -47,6 +48,7 @@ std::string node_key(NodeId node_id);
 std::string request_key(std::string_view id);
 /// These keys sort in the order in which requests expire.
 std::string expiry_key(std::uint64_t expires, Index index);
+std::string caveat_key(Index index);
 /// These keys sort in the order in which timers are due. `number` distinguishes the timers that one entry began.
 std::string timer_key(std::uint64_t due, Index index, std::uint64_t number);
 /// The id in the key of a session or node row; nullopt if `key` is not such a key.

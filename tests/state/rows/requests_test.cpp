@@ -4,6 +4,7 @@
 
 #include "state/copies/content.hpp"
 #include "state/support.hpp"
+#include "state/txn/table_access.hpp"
 
 using namespace state_test;
 using flotilla::state::Requests;
@@ -154,6 +155,35 @@ TEST_CASE("a request is forgotten at its time in the log, whether or not its row
   CHECK(rig.count("order 1").value() == "2");
   CHECK(rig.rows("request/") == 1);
   CHECK(rig.rows("expiry/") == 1);
+}
+
+TEST_CASE("the caveat of a request lasts as long as the request, and leaves the digest as it is") {
+  Named rig, plain;
+  std::string caveat = "a number was cut off";
+  rig.set_body([&](WriteTxn& txn) -> Result<Bytes> {
+    flotilla::detail::TableAccess::command_of(txn.table("t"))->set_caveat(caveat);
+    return Bytes("done");
+  });
+  plain.set_body([](WriteTxn& txn) -> Result<Bytes> { return txn.table("t"), Bytes("done"); });
+  for (const char* const id : {"first", "second", "first"}) {
+    CHECK(rig.request(id, "body", {}).error().message() == "the command took effect, but a number was cut off");
+    CHECK(plain.request(id, "body", {}).value() == "done");
+  }
+  CHECK(rig.store().applied().digest == plain.store().applied().digest);
+  CHECK(rig.rows("caveat/") == 2);
+
+  const std::uint64_t begun = rig.time;
+  rig.until = begun + 3 * memory;
+  CHECK(rig.request("second", "body", {}).error() == Errc::already_applied);
+  rig.until = 0;
+  rig.time = begun + 2 * memory;
+  caveat.clear();
+  for (int copy = 0; copy < 2; ++copy) CHECK(rig.request("first", "body", {}).value() == "done");
+  CHECK(rig.rows("caveat/") == 1);
+  CHECK(rig.request("second", "body", {}).error() == Errc::already_applied);
+  rig.time = begun + 3 * memory;
+  REQUIRE(rig.count("third"));
+  CHECK(rig.rows("caveat/") == 0);
 }
 
 TEST_CASE("a copy of a request that expires never runs again, however late it arrives (P4)") {

@@ -1,0 +1,70 @@
+#include "state/rows/caveats.hpp"
+
+#include <optional>
+
+#include "base/codec.hpp"
+#include "state/rows/requests.hpp"
+
+namespace flotilla::state {
+namespace {
+
+struct Caveat {
+  std::string_view request_id;
+  std::string_view text;
+};
+
+std::optional<Caveat> decode_caveat(std::string_view value) {
+  Decoder in(value);
+  const Caveat caveat{in.bytes(), in.bytes()};
+  const bool has_id = !caveat.request_id.empty() && caveat.request_id.size() <= request_id_bytes_max;
+  return in.done() && has_id ? std::optional(caveat) : std::nullopt;
+}
+
+/// Finds the key that a caveat of this request would have. MDB_NOTFOUND if the request is forgotten.
+int caveat_key_of(const Rows& rows, std::string_view request_id, std::string& key) {
+  std::string_view value;
+  const int code = rows.get(request_key(request_id), value);
+  if (code == 0) key = caveat_key(decode_request(value).value_or(Request()).index);
+  return code;
+}
+
+}  // namespace
+
+bool is_sound_caveat(std::string_view key, std::string_view value) {
+  return id_of_key(key, caveat_prefix) && decode_caveat(value);
+}
+
+int store_caveat(const Rows& rows, Index index, std::string_view request_id, std::string_view text) {
+  std::string value;
+  Encoder(value).bytes(request_id).bytes(text);
+  return rows.put(caveat_key(index), value);
+}
+
+int find_caveat(const Rows& rows, std::string_view request_id, std::string& text) {
+  std::string key;
+  StoredRow row;
+  int code = caveat_key_of(rows, request_id, key);
+  if (code == 0) code = rows.get_stored(key, row);
+  if (code != 0) return code == MDB_NOTFOUND ? 0 : code;
+  const auto caveat = row.is_intact() ? decode_caveat(row.value()) : std::nullopt;
+  text = caveat ? caveat->text : "a number was cut off, and this member's record of its row is damaged";
+  return 0;
+}
+
+int remove_caveats(const Rows& rows, std::size_t count) {
+  for (; count > 0; --count) {
+    std::string oldest, request_id, wanted;
+    int code = rows.each_stored(caveat_prefix, caveat_prefix, [&](const StoredRow& row) {
+      const auto caveat = row.is_intact() ? decode_caveat(row.value()) : std::nullopt;
+      if (caveat) oldest = row.key, request_id = caveat->request_id;
+      return !caveat;
+    });
+    if (code != 0 || oldest.empty()) return code;
+    code = caveat_key_of(rows, request_id, wanted);
+    if ((code != 0 && code != MDB_NOTFOUND) || wanted == oldest) return code;
+    if (code = rows.remove(oldest); code != 0) return code;
+  }
+  return 0;
+}
+
+}  // namespace flotilla::state
