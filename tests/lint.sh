@@ -136,6 +136,7 @@ if [ $((${#sources[@]} + ${#headers[@]})) -gt 0 ]; then
   # Compiling all sources alone takes long, so `./dev release sources` does that.
   alone='(include|lib/flotilla)/'
   [ $# -eq 0 ] || alone+='|(src|lib)/.*\.cpp$'
+  export GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864  # huge pages make clang-tidy faster
   tests/lint_tidy.py $build "$jobs" "$alone" "${new_headers[@]}" -- "${sources[@]}" "${headers[@]}" || failed=1
 fi
 [ $failed -eq 0 ] || exit 1

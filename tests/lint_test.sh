@@ -105,6 +105,10 @@ together() {
 together 'int other = 0;'
 grep -q 'ran on 2 of 2 files, 0 alone' "$work/output"
 together 'int planted = 1;'
+printf 'namespace one {\nint planted = 0;\n}  // namespace one\nint main() {\n  return 0;\n}\n' >src/base/planted.cpp
+sed s/one/two/ src/base/planted.cpp >src/base/planted_too.cpp
+tests/lint.sh src/base/planted{,_too}.cpp >"$work/output" 2>&1
+grep -q 'ran on 2 of 2 files, 0 alone' "$work/output"
 for planted in 'int* other = 0;' 'std::size_t other = 0;'; do
   ! together "$planted" || exit 1
   grep -q 'FAILED on src/base/planted_too.cpp' "$work/output"

@@ -34,8 +34,9 @@ from clang.cindex import CompilationDatabase
 ROOT = Path(__file__).resolve().parents[1]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "flotilla/lint"
 PARTS = ["include/|lib/flotilla/", "src/cli/", "src/", "lib/", "examples/(bench/)?tpcc/",
-         "tests/(model|docs|testing|examples)/", "tests/(member|sim|journal|crash)/", "tests/"]
+         "examples/(?!bench/)", "tests/(model|docs|testing|examples)/", "tests/(member|sim|journal|crash)/", "tests/"]
 INCLUDE = r"(?m)^#include .*\n"
+ENTRY_POINT = r'(?m)^(int main|extern "C" int LLVMFuzzer\w+)(?=\()'
 UNUSED_SECONDS = 30 * 24 * 3600
 TIDY = Path(shutil.which("clang-tidy") or sys.exit("lint: clang-tidy is missing. ./dev lint installs it.")).resolve()
 
@@ -194,7 +195,7 @@ def joined_text(runs: list[Run]) -> str:
         if is_program and not re.search(r"(?m)^(namespace [\w:]+ \{|template <>)", text):
             includes += re.findall(INCLUDE, text)
             text = f"namespace joined_{number} {{\n{re.sub(INCLUDE, '', text)}}}\n"
-        bodies.append(text)
+        bodies.append(re.sub(ENTRY_POINT, rf"\g<0>{number}", text))
     return "".join(includes + bodies)
 
 
