@@ -48,6 +48,19 @@ void check_announcement(World& world, std::size_t member, const Change& change) 
   world.count("renames announced in the plan");
 }
 
+/// A member that was rolled back during a step refuses each further piece of it, also while another member restarts.
+bool is_of_earlier_rollback(const World& world, std::size_t restarted, const std::string& line) {
+  for (const auto& part : world.features()) {
+    for (std::size_t other = 0; other < member_count; ++other) {
+      const bool is_behind = part->rollout.may_have_steps && part->rollout.installed[other] == part->rollout.base;
+      if (other != restarted && is_behind &&
+          says(line, {fmt::format("member {}:", other), "the table " + part->name, "that this program lacks"}))
+        return true;
+    }
+  }
+  return false;
+}
+
 /// Restarts a member with another program. If that is refused, the member runs its former program again.
 /// A member that `has_reported` a failed step must not replay that step with the corrected program.
 Result<void> install(World& world, std::size_t member, const Program& program, bool has_reported = false) {
@@ -73,7 +86,10 @@ Result<void> install(World& world, std::size_t member, const Program& program, b
     world.say(fmt::format("member {} starts{}", member, text));
     Result<void> started = world.start(member, program);
     if (!started) world.say(fmt::format("  {}: {}", to_string(started.error().errc()), started.error().message()));
-    if (const auto line = std::ranges::find_if(world.warnings(), is_changed_replay); line != world.warnings().end()) {
+    const auto is_news = [&](const std::string& line) {
+      return is_changed_replay(line) && !is_of_earlier_rollback(world, member, line);
+    };
+    if (const auto line = std::ranges::find_if(world.warnings(), is_news); line != world.warnings().end()) {
       if (!may_replay_differently) throw Violation("a right edit changes what an entry does", *line);
       world.say("  its replay differs, so it asks for a snapshot");
       world.count("snapshots after a changed replay");
