@@ -175,8 +175,8 @@ class MixedVoters(Case):
         self.roll_out('wider', releases)
         for number, caller in enumerate(self.members):
             for member, release in zip(self.members, releases):
-                answer = attempt(member, 'call', 'set_balance', number, LARGE, '--request-id', f'large {number}')
-                self.assertEqual('was cut off' in answer.stdout + answer.stderr, release is new)
+                answer = attempt(member, 'call', '--request-id', f'large {number}', 'set_balance', number, LARGE)
+                self.assertEqual('was cut off' in answer.stdout + answer.stderr, release is new, answer)
             self.assertEqual(account(caller, number)['balance'], TRUNCATED)
         fail_a_timer(leader)
         self.assertEqual(len(self.check_without_copies()['timers']), 1)
