@@ -349,7 +349,7 @@ def failure(run, limit, environment):
         process.communicate()
         return f"no end within {limit:.0f} s: {' '.join(map(str, run.arguments))}"
     finally:
-        shutil.rmtree(f"/dev/shm/flotilla-sim-{process.pid}", ignore_errors=True)
+        shutil.rmtree(f"/dev/shm/flotilla-s{process.pid:07}", ignore_errors=True)
         shutil.rmtree(temporary, ignore_errors=True)
     return None if process.returncode == 0 else reason(run.check, process.returncode, output)
 
