@@ -178,6 +178,9 @@ class MixedVoters(Case):
                 answer = attempt(member, 'call', '--request-id', f'large {number}', 'set_balance', number, LARGE)
                 self.assertEqual('was cut off' in answer.stdout + answer.stderr, release is new, answer)
             self.assertEqual(account(caller, number)['balance'], TRUNCATED)
+        for release in old, new:  # the old one ignores what the new one remembers for retries
+            restart(self.members[releases.index(new)], release('wider'))
+        lead(leader)
         fail_a_timer(leader)
         self.assertEqual(len(self.check_without_copies()['timers']), 1)
         other.run('migrate')
