@@ -49,7 +49,7 @@ bool StoredRow::is_intact() const {
 
 bool StoredRow::is_usable() const {
   return key.starts_with(table_prefix) || key.starts_with(request_prefix) || key.starts_with(expiry_prefix) ||
-         key.starts_with(timer_prefix) || is_intact();
+         key.starts_with(caveat_prefix) || key.starts_with(timer_prefix) || is_intact();
 }
 
 std::string table_key(std::string_view name) {

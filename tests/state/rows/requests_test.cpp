@@ -1,5 +1,8 @@
 #include "state/rows/requests.hpp"
 
+#include <fstream>
+#include <iterator>
+
 #include <doctest/doctest.h>
 
 #include "state/copies/content.hpp"
@@ -184,6 +187,25 @@ TEST_CASE("the caveat of a request lasts as long as the request, and leaves the 
   rig.time = begun + 3 * memory;
   REQUIRE(rig.count("third"));
   CHECK(rig.rows("caveat/") == 0);
+}
+
+TEST_CASE("a damaged caveat is still no success, and its text is not shown") {
+  Named rig;
+  rig.set_body([](WriteTxn& txn) -> Result<Bytes> {
+    flotilla::detail::TableAccess::command_of(txn.table("t"))->set_caveat("row 17 is wrong");
+    return Bytes();
+  });
+  REQUIRE(rig.request("order", "body", {}).error() == Errc::already_applied);
+  rig.close();
+  std::fstream file(rig.options().directory / "data.mdb", std::ios::in | std::ios::out | std::ios::binary);
+  const std::string bytes(std::istreambuf_iterator<char>(file), {});
+  for (std::size_t at = bytes.find("row 17"); at != std::string::npos; at = bytes.find("row 17", at + 1))
+    file.seekp(static_cast<std::streamoff>(at)) << "row 18";
+  file.close();
+  rig.open();
+  const auto again = rig.request("order", "body", {});
+  CHECK(again.error() == Errc::already_applied);
+  CHECK(again.error().message().ends_with("record of its row is damaged"));
 }
 
 TEST_CASE("a copy of a request that expires never runs again, however late it arrives (P4)") {
