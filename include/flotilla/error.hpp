@@ -129,7 +129,8 @@ enum class Errc {
   removed = 46,
   /// The command took effect, but its result exceeded 64 KiB and was not kept. This happens if a request is repeated,
   /// or if this member received a copy of the database that already included the command. A typed call also gets this
-  /// code if its result is not of the declared type.
+  /// code if its result is not of the declared type. During an upgrade that widens a column, it can also mean that the
+  /// command stored a number that was cut off. The message then names the row.
   already_applied = 47,
   /// This member's directory is an older copy of itself, or a copy of it runs elsewhere. It lacks entries that the
   /// member acknowledged, so the member does not take part in the cluster. If a majority of the voters works, move the

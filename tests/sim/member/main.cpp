@@ -98,8 +98,8 @@ bool parse(int count, char** values, Arguments& arguments) {
   return !arguments.members || *arguments.members > 0;
 }
 
-/// The directory for LMDB's files. It is in memory if possible, because that is faster. Members send its path
-/// to each other, so a run depends on its length, which must be the same in every process.
+/// The directory for LMDB's files. It is in memory if possible, because that is faster. A run depends
+/// on the length of its path, which must therefore be the same in every process.
 std::filesystem::path scratch() {
   const std::filesystem::path memory = "/dev/shm";
   const auto base = std::filesystem::is_directory(memory) ? memory : std::filesystem::temp_directory_path();
