@@ -91,7 +91,7 @@ Commands program_with(const Accounts& table) {
 }
 
 Commands program_of(std::string_view version) {
-#if __has_include("flotilla/model/origin.hpp")
+#if FLOTILLA_VERSION >= 10200
   static constexpr auto moved =
       model::table<int, Large>("customers", model::was("accounts"), widened, by_name, by_rank, by_city);
   if (version == "moved") return program_with(moved);
