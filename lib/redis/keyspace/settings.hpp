@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "flotilla/command.hpp"
+#include "flotilla/txn.hpp"
 
 namespace flotilla::redis {
 

@@ -37,13 +37,13 @@ Result<ImportTarget> ImportTarget::of(Client& client, const TableKinds& kinds, c
   const auto offers = [&](std::string_view name) {
     return functions ? std::ranges::count(functions->commands, name, &model::Function::name) > 0 : name == "batch";
   };
-  const auto through = [&](std::string_view command, std::string_view provider) -> Result<ImportTarget> {
-    if (offers(command))
-      return ImportTarget{table, std::string(command), kinds.find(table), functions ? functions->entry_bytes_max : 0};
+  const auto through = [&](std::string_view name, std::string_view provider) -> Result<ImportTarget> {
+    if (offers(name))
+      return ImportTarget{table, std::string(name), kinds.find(table), functions ? functions->entry_bytes_max : 0};
     return fail(Errc::unknown_command,
                 fmt::format("the table {} takes rows through the command {}, which this cluster does not offer you. "
                             "Its program must add {}, and a token needs permission to use that",
-                            in_quotes(table), command, provider));
+                            in_quotes(table), name, provider));
   };
   // No list shows this command, so the loader finds out whether it may use it.
   const bool is_old_member = !functions || functions->entry_bytes_max == 0;

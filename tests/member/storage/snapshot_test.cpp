@@ -16,6 +16,7 @@
 #include "log/log.hpp"
 #include "state/checkpoints/directory.hpp"
 #include "support/db_fixture.hpp"
+#include "support/store_fixture.hpp"
 
 using namespace flotilla;
 using flotilla::test::Cluster;
