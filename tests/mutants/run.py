@@ -230,6 +230,8 @@ def is_whole(text, begin, end):
 
 def find(mutant, text):
     """None, or why it has no place."""
+    if any(re.search(r"(^|\s)//", line) for line in mutant.old[-1:] + mutant.new[-1:]):
+        return "its text ends with a comment, which would hide the code that follows it"
     begin = 0
     if mutant.after:
         anchors = list(pattern(mutant.after).finditer(text))
