@@ -107,7 +107,11 @@ class Runner {
     const auto rest = std::span(words).subspan(1);
     try {
       if (words[0] == "tracking") static_cast<void>(TrackingOptions(rest, nullptr));
-      if (words[0] == "setuser" && !rest.empty()) static_cast<void>(User::change(txn_, Args(rest)));
+      if (words[0] == "setuser" && !rest.empty()) {
+        Words args = words;
+        args[0] = "";  // the session puts the caller first; this is the default user
+        static_cast<void>(User::change(txn_, Args(args)));
+      }
       if (command != nullptr && command->accepts(words.size()) && waits(*command, words))
         Wait(*command, words, space_).attempt(space_, [](std::size_t) { return true; });
     } catch (const Refusal&) {  // the client would get an error
