@@ -107,9 +107,12 @@ class Cluster {
       start(i);
       options_[i].listen = (*this)[i].status().listen;  // the same port after a restart
     }
+    // The leader records its address with a log entry. That entry must not come between those of a test.
+    const auto is_settled = [](const MemberInfo& member) { return member.voter && !member.address.empty(); };
     eventually([&] {
-      const auto members = (*this)[0].status().members;
-      return members.size() == count && std::all_of(members.begin(), members.end(), [](auto& m) { return m.voter; });
+      const Status status = (*this)[0].status();
+      return status.members.size() == count && std::all_of(status.members.begin(), status.members.end(), is_settled) &&
+             status.applied_index == status.last_index;
     });
   }
 
