@@ -23,6 +23,7 @@ source = scratch / "source"
 binary = source / "build" / "release"  # as in ./dev, so that precompiled.sh applies
 catalogd = "examples/catalog/catalogd"  # test_api starts it
 program = "src/cli/flotilla"  # test_doctor and repairs_test.py start it
+declared_tables = "tests/cli/declared_tables"  # host_test.py starts it
 clock = "tests/chaos/libchaos_clock.so"  # time_ahead_test.py loads it
 copied = ["src", "include", "lib", "examples", "tests", "packaging", "subprojects", "meson.build", "meson_options.txt",
           "docs", "README.md"]
@@ -326,7 +327,7 @@ def build(wanted):
              "-Dunity=on", "-Dunity_size=8",
              "-Dtests=true", "-Dexamples=true", f"-Dcpp_args=-include {scratch / 'switch.hpp'} -w"],
             os.environ | {"CXX": compiler})
-    run_logged(["ninja", "-k", "0", "-C", binary, "-j", os.environ.get("JOBS") or str(os.cpu_count())] + [one.target for one in wanted] + [catalogd, program, clock])
+    run_logged(["ninja", "-k", "0", "-C", binary, "-j", os.environ.get("JOBS") or str(os.cpu_count())] + [one.target for one in wanted] + [catalogd, program, declared_tables, clock])
 
 
 # ---- running
@@ -429,6 +430,7 @@ def main():
     limit()
     os.environ["FLOTILLA_CATALOGD"] = str(binary / catalogd)
     os.environ["FLOTILLA_PROGRAM"] = str(binary / program)
+    os.environ["DECLARED_TABLES"] = str(binary / declared_tables)
     os.environ["FLOTILLA_RECOVERY_PAGE"] = str(source / "docs/recovery.md")
     pool = concurrent.futures.ThreadPoolExecutor(arguments.jobs)
 
