@@ -50,6 +50,20 @@ TEST_CASE("a command that a member receives after it has expired does not run (P
   CHECK(test::get(cluster[0], "a") == "value");
 }
 
+TEST_CASE("one connection serves more requests than may be outstanding at a time") {
+  Cluster cluster(1);
+  StreamMux mux = StreamMux::open({}).value();
+  Stream stream = mux.dial(cluster.options(0).listen, net::clients_tag).value();
+  constexpr std::size_t requests = 1100;
+  for (std::size_t id = 1; id <= requests; ++id) {
+    std::string body = client::encode(client::RequestHead{id});
+    Encoder(body).bytes("").u64(0).bytes("append").u32(2).bytes("a").bytes("x");
+    for (const SharedBytes& part : net::to_wire(net::to_frame(static_cast<std::uint8_t>(client::Ask::command), body)))
+      REQUIRE(stream.write(part.view()));
+  }
+  test::eventually([&] { return test::get(cluster[0], "a").size() == requests; });
+}
+
 TEST_CASE("requests that arrive together are all passed on, even if the stream is held after each of them") {
   std::shared_ptr<client::FrameStream> frames;
   std::string received;

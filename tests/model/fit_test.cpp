@@ -137,6 +137,16 @@ TEST_CASE("a program that lacks a table or an index, or has changed an index, is
   REQUIRE_OK(stored.open(Commands().add(model::table<int, Customer>("customer"))));
 }
 
+TEST_CASE("the fields of an index's keys cannot change places") {
+  const auto indexed = []<class Key>(Key key) {
+    return Commands().add(
+        model::table<int, Customer>("customer", model::index("by_place", [key](const Customer&) { return key; })));
+  };
+  Stored stored(indexed(Place()));
+  CHECK_SAYS(stored.open(indexed(SwappedPlace())),
+             "the field city in the keys of the index customer.by_place has moved");
+}
+
 TEST_CASE("renaming a field is free, and so is a new optional one until it is recorded") {
   Stored stored(first_program());
   REQUIRE_OK(stored.open(with<int, Renamed>()));

@@ -7,6 +7,7 @@
 #include "state/schema/pace.hpp"
 #include "state/schema/steps.hpp"
 #include "state/txn/database.hpp"
+#include "state/txn/table_access.hpp"
 
 namespace flotilla::model_test::steps {
 namespace {
@@ -120,6 +121,31 @@ TEST_CASE("a duplicate fails the step of a unique index, names both rows, and lo
   REQUIRE_OK(db.call(0, save, 77, "77", 0));
   REQUIRE_OK(db.migrate(0));
   REQUIRE_OK(db.settle());
+}
+
+TEST_CASE("a duplicate also fails the step if the table is too small for a sorted build") {
+  Alone db(2);
+  REQUIRE_OK(db.call(0, save, 1, "0", 0));
+  REQUIRE_OK(restart(db, 0, program_1()));
+  const auto failed = db.migrate(0);
+  REQUIRE_FALSE(failed);
+  const auto duplicate = model::error_as<model::Duplicate>(failed.error()).value();
+  CHECK(std::tie(duplicate.key, duplicate.other) == std::tuple("1", "0"));
+}
+
+TEST_CASE("a row that cannot be read gives up its index keys when it is replaced or removed") {
+  Workbench db(users_1);
+  REQUIRE_OK(db.run([](WriteTxn& txn) {
+    for (const int id : {1, 2}) {
+      users_1(txn).put(id, {std::to_string(id)});
+      detail::TableAccess::unguarded(txn.table("users")).put(encode_key(id), "?");
+    }
+    users_1(txn).put(1, {"new"});
+    users_1(txn).remove(2);
+  }));
+  const ReadTxn txn = db.read();
+  CHECK(txn.table("users.by_email").size() == 1);
+  REQUIRE_OK(model::verify(txn, Commands().add(users_1)));
 }
 
 TEST_CASE("a step does not begin while its table has another one") {

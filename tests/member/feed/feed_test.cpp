@@ -134,8 +134,11 @@ TEST_CASE("a subscriber continues on another member, and hears nothing twice") {
 
 TEST_CASE("a subscriber that continues in a restored cluster begins with a view, although the indexes are the same") {
   testing::Cluster cluster(commands());
-  Listener listener;
-  const FeedPosition elsewhere{{1, 2}, cluster.status(0).applied_index};
+  Listener listener, other;
+  const Subscription warm = cluster.subscribe(0, {}, other.handler());  // so that the member records changes
+  cluster.command(0, "put", {"t", "a", "1"}).value();
+  cluster.run_for(1s);
+  const FeedPosition elsewhere{{1, 2}, other.position.index, other.position.digest};
   const Subscription subscription = cluster.subscribe(0, {.table = "t", .from = elsewhere}, listener.handler());
   cluster.run_for(1s);
   CHECK(listener.heard == "view");

@@ -170,6 +170,42 @@ TEST_CASE("a learner whose data differs becomes a voter only after its repair") 
   CHECK(member::upkeep(leader.core, *leader.store, one.address, &agreement));
 }
 
+TEST_CASE("a voter is not asked to lead while its data differs, or it lacks the log of the last attempt (P8)") {
+  raft::Core core = test::core_of({one, two, promoted});
+  core.campaign();
+  test::write_all(core);
+  core.step({two.id, one.id, Term{2}, raft::VoteReply{.pre = true, .granted = true}});
+  test::write_all(core);
+  core.step({two.id, one.id, Term{2}, raft::VoteReply{.granted = true}});
+  test::write_all(core);
+  REQUIRE(core.role() == Role::leader);
+  core.step({two.id, one.id, core.term(), raft::AppendReply{.accepted = true, .match_index = core.last_index()}});
+  test::write_all(core);
+  const test::TempDir dir;
+  const auto store = test::open_store(dir / "state");
+  testing::SimScheduler scheduler;
+  testing::SimLoop loop(scheduler);
+  member::Agreement agreement(loop, core, {});
+  const DigestAt right{Index{1}, 8};
+  agreement.heard(two.id, {Index{1}, 7});
+  agreement.heard(promoted.id, right);
+  agreement.applied(right, {&right, 1});
+  member::Transfers transfers;
+  const member::LeaderView view{.core = core,
+                                .store = *store,
+                                .applied_index = core.last_index(),
+                                .own_address = one.address,
+                                .time = 1,
+                                .agreement = &agreement,
+                                .transfers = &transfers};
+  CHECK(member::carry_out(Change::transfer(two.id), view).verdict == Verdict::later);
+  agreement.heard(two.id, right);
+  transfers[two.id] = {core.term(), core.last_index().next()};
+  CHECK(member::carry_out(Change::transfer(two.id), view).verdict == Verdict::later);
+  transfers[two.id].index = core.last_index();
+  CHECK(member::carry_out(Change::transfer(two.id), view).verdict == Verdict::begun);
+}
+
 TEST_CASE("a joining learner becomes a voter only once it has caught up (D11)") {
   Leader leader(joining);
   const auto wanted = [&] { return member::upkeep(leader.core, *leader.store, one.address); };

@@ -224,7 +224,9 @@ struct Rig {
                   .value()) {
     std::vector<raft::Entry> entries;
     for (std::uint64_t index = 1; index <= 40; ++index) entries.push_back(put_entry(index));
-    log_writer.submit({1, raft::HardState{Term{1}, {}}, std::nullopt, entries, Index{40}});
+    log_writer.submit({1, raft::HardState{Term{1}, {}}, std::nullopt, {}, Index{}});
+    scheduler.run_for(1s);  // a new term is always synced, and must not take the entries along
+    log_writer.submit({.sequence = 2, .entries = entries, .commit_index = Index{40}});
     applier.submit(entries);
     scheduler.run_for(1s);
     compaction.begin([this](Result<void> result) { done = std::move(result); });
@@ -343,7 +345,7 @@ TEST_CASE("a copy in which a command had a different effect is not used, so a co
   Rig rig(commands);
   while (!rig.copied()) REQUIRE_FALSE(rig.step(1));
   const std::vector<raft::Entry> more{command_entry(41, "count_calls", {})};
-  rig.log_writer.submit({.sequence = 2, .entries = more, .commit_index = Index{41}});
+  rig.log_writer.submit({.sequence = 3, .entries = more, .commit_index = Index{41}});
   rig.applier.submit(more);
   rig.scheduler.run_for(1s);
   REQUIRE(rig.done);
@@ -351,6 +353,17 @@ TEST_CASE("a copy in which a command had a different effect is not used, so a co
   CHECK(rig.done->error() == Errc::diverged);
   CHECK(calls == 2);
   CHECK(rig.store->read()->table("t").get("calls") == "1");
+}
+
+TEST_CASE("a compaction does not hide damage that is found while it runs") {
+  Rig rig;
+  while (!rig.copied()) REQUIRE_FALSE(rig.step(1));
+  rig.store->record_damage(Error(Errc::damaged, "a wrong checksum"));
+  rig.scheduler.run_for(1s);
+  REQUIRE(rig.done);
+  REQUIRE_FALSE(*rig.done);
+  CHECK(rig.done->error() == Errc::damaged);
+  CHECK(rig.store->damage());
 }
 
 TEST_CASE("a compaction that is aborted at any step leaves exactly one database") {
