@@ -5,6 +5,7 @@
 #include "flotilla/client.hpp"
 #include "flotilla/replay.hpp"
 #include "repair/archive_restore.hpp"
+#include "state/values/consumer_rows.hpp"
 #include "support/copy_killed.hpp"
 #include "support/db_fixture.hpp"
 
@@ -91,6 +92,8 @@ TEST_CASE("a position never goes back, beyond the log, or to another cluster") {
   REQUIRE(all.acknowledge(second.position));
   REQUIRE(all.acknowledge(first.position));
   CHECK(code_of(all.acknowledge(second.position + "000")) == Errc::invalid_argument);
+  const Texts beyond = state::acknowledgement_args("all", Index{1'000'000});  // the command checks this again
+  CHECK(code_of(db.command(consumers_command, {beyond[0], beyond[1], beyond[2]}).get()) == Errc::invalid_argument);
   CHECK(code_of(all.acknowledge("f" + second.position.substr(1))) == Errc::wrong_cluster);
   CHECK(model::list_consumers(db).value().at(0).index == second.index.value);
   CHECK(drain(all).value() == Texts{"3", "3"});
