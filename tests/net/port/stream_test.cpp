@@ -253,7 +253,7 @@ TEST_CASE("a writer waits for a slow reader, and no data is lost") {
   Stream far = listener.accept(patience).value();
   const std::string block(32u << 20, 'b');
   // More than the buffers of the kernel and the read-ahead together, so the write cannot end before a read begins.
-  CHECK(near.write(block, 50ms).error() == Errc::timeout);
+  CHECK(near.write(block, 1s).error() == Errc::timeout);
   CHECK(near.write("later", 0ms).error() == Errc::timeout);
   std::size_t received = 0;
   while (received < block.size()) received += far.read(1u << 20, patience).value().size();
