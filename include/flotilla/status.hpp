@@ -188,7 +188,7 @@ struct Status {
   /// * Which write has failed, if that is the reason for `refusing`.
   Unwritten unwritten = Unwritten::nothing;
   /// * Set if this member knows that the members' data differs. The message names the members and the log entry.
-  /// Members compare the effects of their commands about once per second. The code is `unknown_command` if this member
+  /// The code is `unknown_command` if this member
   /// has fallen behind because its program lacks a command. It is `damaged` if this member has found its
   /// database damaged.
   std::optional<Error> diverged;
@@ -295,6 +295,19 @@ struct Status {
   /// * Whether puts of large values have lately been slow, because the free pages of the file are scattered. The member
   /// then compacts the file, unless it has just done so or lacks the space.
   bool fragmented = false;
+
+  /// Whether this member holds answers until a majority has computed the same writes; see Options::confirm_answers. That needs
+  /// release 1.3 on all voters.
+  bool confirms_answers = false;
+  Index confirmed_index;  ///< * a majority of the voters has computed the same as this member up to here
+  /// * Set while answers wait, because the members have computed different writes or cannot run a command. The message names the
+  /// command, and says whether an operator must act.
+  std::optional<Error> unconfirmed;
+  /// * Whether this member applies nothing, because a command has crashed it or its data was overruled. It confirms no answers then.
+  bool abstains = false;
+  /// * Describes how the cluster has settled such a case, and names the command. It stays for an hour, and for as long as an input
+  /// is refused because it has crashed this build. Otherwise it is empty.
+  std::string decision;
 };
 
 /// The name of the enumerator, such as "leader".

@@ -46,6 +46,11 @@ constexpr const BuiltIn& built_in(std::string_view label) {
   return *std::ranges::find(built_ins, label, &BuiltIn::label);
 }
 
+/// Whether the library itself depends on this command, so that only an operator may make one of its entries fail.
+inline bool is_library_command(std::string_view name) {
+  return name.starts_with("__") || name.starts_with("flotilla:") || name == "redis_sweep" || name == "redis_forget";
+}
+
 inline bool is_optional_command(std::string_view label) {
   return std::ranges::any_of(built_ins,
                              [label](const BuiltIn& one) { return one.label == label && one.is_optional(); });

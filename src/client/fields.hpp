@@ -185,6 +185,11 @@ void visit_fields(T& status, Visit&& visit) {
   visit("release", status.release);
   visit("damaged_log", status.damaged_log);
   visit("fragmented", status.fragmented);
+  visit("confirms_answers", status.confirms_answers);
+  visit("confirmed_index", status.confirmed_index);
+  visit("unconfirmed", status.unconfirmed);
+  visit("abstains", status.abstains);
+  visit("decision", status.decision);
 }
 
 template <Is<Distribution> T, class Visit>

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "datadir/abstention.hpp"
 #include "datadir/directory_lock.hpp"
 #include "datadir/identity.hpp"
 #include "files/file.hpp"
@@ -42,6 +43,8 @@ struct Opened {
   std::vector<Address> former_members;
   std::shared_ptr<journal::Journal> journal;
   std::shared_ptr<state::RedoLog> redo_log;
+  std::optional<Abstention> abstention;
+  bool has_wrong_data = false;
   bool has_records = false;  ///< the start may redo entries, so it checks the program only afterwards
 
   /// The newest configuration in the log, committed or not.
@@ -78,6 +81,11 @@ class DataDir {
   /// missing. Also set if a table is damaged. The member then has to get its database from another member, and must not
   /// read this one.
   const std::optional<Error>& needs_copy() const { return opened_.needs_copy; }
+
+  /// Whether the reason for needs_copy() is that the database is damaged, or that a majority had other data.
+  bool has_wrong_data() const { return opened_.has_wrong_data; }
+  /// Set if the start has stopped before an entry, because this member does not run it.
+  const std::optional<Abstention>& abstention() const { return opened_.abstention; }
 
   const Identity& identity() const { return opened_.identity; }
   /// Stores durably that the member belongs to this cluster. After an error, nothing has changed.

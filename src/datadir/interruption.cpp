@@ -1,9 +1,13 @@
 #include "datadir/interruption.hpp"
 
+#include <fstream>
 #include <utility>
 
 #include <fmt/format.h>
+#include <xxhash.h>
 
+#include "base/build_id.hpp"
+#include "base/built_in.hpp"
 #include "base/log_sink.hpp"
 #include "base/printable.hpp"
 #include "datadir/layout.hpp"
@@ -16,14 +20,15 @@ std::string Interruption::text() const {
       fmt::format("the command {} of entry {}", printable(command.label), command.entry.index.value);
   const std::string id = state::to_text(command.entry);
   const std::string remedy =
-      was_applied ? fmt::format(
-                        "It had returned in an earlier run, so start the program that ran here before. As a "
-                        "last resort, the options skip_entries={} and accept_changed_replay make it fail",
-                        id)
-                  : fmt::format(
-                        "Repair the command, or make this entry fail on all members, with `flotilla skip {0} "
-                        "DIR` or the option skip_entries={0}",
-                        id);
+      was_applied
+          ? fmt::format(
+                "It had returned in an earlier run, so start the program that ran here before. As a "
+                "last resort, the options skip_entries={} and accept_changed_replay make it fail",
+                id)
+          : fmt::format(
+                "If the cluster does not get past it by itself, repair the command, or make this entry fail on all "
+                "members, with `flotilla skip {0} DIR` or the option skip_entries={0}",
+                id);
   if (is_repeated()) {
     return fmt::format("{} runs of this member have ended during {}, so it probably crashes or never returns. {}",
                        command.runs, what, remedy);
@@ -45,18 +50,39 @@ std::optional<Interruption> find_interruption(files::FileSystem& files, const st
   return Interruption{std::move(*command), status == EntryStatus::applied};
 }
 
-std::shared_ptr<state::CommandTrace> begin_trace(files::FileSystem& files, const Options& options,
-                                                 const std::optional<Interruption>& interruption) {
+BegunTrace begin_trace(files::FileSystem& files, const Options& options, std::optional<Interruption> interruption,
+                       std::uint64_t boot, Index last_index) {
+  const auto before = state::CommandTrace::read_origin(files, trace_path(options.data_dir));
+  // A power loss can take this member's newest votes with it, so it may have voted for any entry that it had before.
+  const bool is_same_boot = boot != 0 && boot == before.boot;
+  const state::CommandTrace::Origin origin{boot, build_id(options.build_id),
+                                           is_same_boot ? before.inherited : last_index};
+  BegunTrace begun;
   if (interruption) {
+    state::UnfinishedCommand& command = interruption->command;
+    const bool is_same_build = origin.build == before.build;
+    if (interruption->is_repeated() && is_same_build && !interruption->was_applied &&
+        command.entry.index > origin.inherited && !is_library_command(command.label))
+      begun.crashing = command.entry;
     log_line(options.log_sink, interruption->is_repeated() ? LogLevel::error : LogLevel::warning, "{}",
              interruption->text());
+    if (!is_same_build) command.runs = 0;  // this build may have corrected the command
   }
   auto trace = state::CommandTrace::open(files, trace_path(options.data_dir),
-                                         interruption ? std::optional(interruption->command) : std::nullopt);
-  if (trace) return std::move(*trace);
-  log_line(options.log_sink, LogLevel::warning, "if a command crashes in this run, the next start cannot name it: {}",
-           trace.error().message());
-  return nullptr;
+                                         interruption ? std::optional(interruption->command) : std::nullopt, origin);
+  if (trace) {
+    begun.trace = std::move(*trace);
+  } else {
+    log_line(options.log_sink, LogLevel::warning, "if a command crashes in this run, the next start cannot name it: {}",
+             trace.error().message());
+  }
+  return begun;
+}
+
+std::uint64_t this_boot() {
+  std::string id;
+  std::ifstream("/proc/sys/kernel/random/boot_id") >> id;
+  return id.empty() ? 0 : XXH3_64bits(id.data(), id.size()) | 1;
 }
 
 }  // namespace flotilla::datadir

@@ -30,9 +30,15 @@ struct Interruption {
 std::optional<Interruption> find_interruption(files::FileSystem& files, const std::filesystem::path& data_dir,
                                               log::Log& log, Index checkpoint, const state::SkippedEntries& skipped);
 
-/// Logs the interruption, if there is one, and begins the trace of this run. Returns nullptr if that is impossible, for
-/// example on a full disk. The member runs without a trace then.
-std::shared_ptr<state::CommandTrace> begin_trace(files::FileSystem& files, const Options& options,
-                                                 const std::optional<Interruption>& interruption);
+struct BegunTrace {
+  std::shared_ptr<state::CommandTrace> trace;  ///< nullptr if it cannot be written, for example on a full disk
+  /// An entry that has ended two runs of this build, and for which this member cannot have voted.
+  std::optional<state::EntryId> crashing;
+};
+/// Logs the interruption, if there is one, and begins the trace of this run. `boot`: see state::CommandTrace::Origin.
+BegunTrace begin_trace(files::FileSystem& files, const Options& options, std::optional<Interruption> interruption,
+                       std::uint64_t boot, Index last_index);
+/// Identifies this boot of the machine. Returns 0 if the system does not tell.
+std::uint64_t this_boot();
 
 }  // namespace flotilla::datadir

@@ -26,6 +26,11 @@ std::string state_path(const std::filesystem::path& data_dir);
 /// The file of state::CommandTrace.
 std::string trace_path(const std::filesystem::path& data_dir);
 
+/// The file of state::OwnVotes.
+inline std::string votes_path(const std::filesystem::path& data_dir) {
+  return data_dir / "votes";
+}
+
 /// Creates the directory and the missing ones above it.
 Result<void> make_durably(files::FileSystem& files, const std::filesystem::path& data_dir);
 /// Makes everything durable that a later start needs. A member has synced what it wrote, but `cp` and `mv` sync nothing.

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "base/build_id.hpp"
 #include "base/log_sink.hpp"
 #include "base/random.hpp"
 #include "datadir/conversion.hpp"
@@ -22,6 +23,7 @@
 #include "log/format.hpp"
 #include "log/synced_position.hpp"
 #include "net/wire/address.hpp"
+#include "state/apply/own_votes.hpp"
 #include "state/checkpoints/loaded.hpp"
 #include "state/lmdb/space.hpp"
 #include "state/txn/environment.hpp"
@@ -370,6 +372,7 @@ Result<bool> fence_wrong_data(files::FileSystem& files, const Options& options, 
     return fail(outvoted_alone(options.data_dir));
   }
   started.store->fence(Errc::diverged);
+  started.has_wrong_data = true;
   started.needs_copy = Error(Errc::diverged, damage ? damaged_database(*damage) : std::string(outvoted_before));
   return true;
 }
@@ -392,18 +395,21 @@ Result<void> check_address(const Options& options, const Opened& started) {
                   own->address, wanted));
 }
 
-/// Must come before the first command runs, because that may end the process.
-Result<void> set_safeguards(const Surroundings& surroundings, const Options& options, Opened& started) {
+/// Must come before the first command runs, because that may end the process. Returns BegunTrace::crashing.
+Result<std::optional<state::EntryId>> set_safeguards(const Surroundings& surroundings, const Options& options,
+                                                     Opened& started) {
   files::FileSystem& files = surroundings.files;
   const Index checkpoint = started.store->applied().index;
   auto skipped = skip_at_start(files, options, *started.log, checkpoint);
   if (!skipped) return fail(skipped.error());
   state::Safeguards& safeguards = started.store->safeguards();
   safeguards.skipped = std::move(*skipped);
-  if (!surroundings.traces_commands) return {};
-  const auto interruption = find_interruption(files, options.data_dir, *started.log, checkpoint, safeguards.skipped);
-  safeguards.trace = begin_trace(files, options, interruption);
-  return {};
+  if (surroundings.trace_files == nullptr) return std::nullopt;
+  files::FileSystem& real = *surroundings.trace_files;
+  auto interruption = find_interruption(real, options.data_dir, *started.log, checkpoint, safeguards.skipped);
+  BegunTrace begun = begin_trace(real, options, std::move(interruption), surroundings.boot, started.log->last_index());
+  safeguards.trace = std::move(begun.trace);
+  return begun.crashing;
 }
 
 /// Must come before the replay, which yields the records that the last run has not written.
@@ -474,7 +480,10 @@ Result<Opened> start_member(const Surroundings& surroundings, const Options& opt
   if (!started) return started;
   started->expected_by = std::move(*expected_by);
   started->former_members = std::move(*former_members);
-  if (auto set = set_safeguards(surroundings, options, *started); !set) return fail(set.error());
+  started->store->join_votes(started->identity.node_id, {build_id(options.build_id), options.confirm_answers},
+                             votes_path(options.data_dir));
+  const auto crashing = set_safeguards(surroundings, options, *started);
+  if (!crashing) return fail(crashing.error());
   if (auto begun = begin_journal(surroundings, options, *started); !begun) return fail(begun.error());
   // The replay can take checkpoints, and it can add consumers.
   if (auto kept = check_journal_continues(files, options, *started->store); !kept) return fail(kept.error());
@@ -494,8 +503,12 @@ Result<Opened> start_member(const Surroundings& surroundings, const Options& opt
   const auto fenced = fence_wrong_data(files, options, *started);
   if (!fenced) return fail(fenced.error());
   if (*fenced) return started;
+  auto abstention = abstain_at_start(files, options, *started->store, *started->log, *crashing);
+  if (!abstention) return fail(abstention.error());
+  started->abstention = *abstention;
   const auto& recovered = started->log->recovered();
-  Index last = recovered.known_committed();
+  const Index runnable = *abstention ? (*abstention)->entry.index.previous() : recovered.last_index;
+  Index last = std::min(recovered.known_committed(), runnable);
   const Index checked = started->store->applied_index();
   for (;;) {
     const auto done = replay(options, *started->store, *started->log, last, spooling_to(started->journal.get()));
@@ -512,10 +525,12 @@ Result<Opened> start_member(const Surroundings& surroundings, const Options& opt
       }
       started->store->fence(diverged ? Errc::diverged : Errc::unknown_command);
       started->needs_copy = done.error();
+      if (!recovered.marks.empty() && recovered.marks.back().index > started->store->applied_index())
+        started->store->votes().stand_by(recovered.marks.back());
       return started;
     }
-    if (started->restored.entries.empty() || !started->is_alone()) break;
-    last = recovered.last_index;  // the whole log of an only voter is committed
+    if (started->store->applied_index() >= runnable || !started->is_alone()) break;
+    last = runnable;  // the whole log of an only voter is committed
   }
   if (auto fits = last > checked ? started->store->check_replayed() : Result<void>(); !fits) return fail(fits.error());
   if (auto kept = check_journal_continues(files, options, *started->store); !kept) return fail(kept.error());

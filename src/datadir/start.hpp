@@ -20,8 +20,9 @@ struct Surroundings {
   std::uint64_t random = 0;   ///< for new ids
   std::uint64_t session = 1;  ///< number of this start's session: random, not 0
   bool prepare_ahead = true;  ///< see log::LogOptions
-  /// See state::CommandTrace. Its file is mapped, so simulated disks would not see its writes.
-  bool traces_commands = false;
+  /// Where the state::CommandTrace is, if there is one. Its file is mapped, so this cannot be a simulated disk.
+  files::FileSystem* trace_files = nullptr;
+  std::uint64_t boot = 0;                 ///< see state::CommandTrace::Origin
   files::FileSystem* archive = nullptr;   ///< see journal::Journal::Start
   std::uint64_t wall_clock = UINT64_MAX;  ///< microseconds since the epoch; only a member that will run needs it
 };

@@ -15,6 +15,7 @@
 #include "db/queries/live_queries.hpp"
 #include "db/unsent_backup.hpp"
 #include "flotilla/client.hpp"
+#include "flotilla/detail/confirmation.hpp"
 #include "flotilla/detail/request_memory.hpp"
 #include "state/migration/driver.hpp"
 #include "state/txn/read_value.hpp"
@@ -178,6 +179,18 @@ Result<detail::LiveQuery> DB::live_query(std::string_view name, std::vector<Byte
 Result<model::Functions> model::functions_of(DB& db, const detail::Caller& caller) {
   detail::DbImpl* const impl = detail::DbAccess::impl_of(db);
   return impl != nullptr ? impl->queries().describe(caller) : fail(moved_from());
+}
+
+bool detail::is_confirmed(DB& db, const SeenState& seen) {
+  DbImpl* const impl = DbAccess::impl_of(db);
+  return impl != nullptr && impl->is_confirmed({seen.index, seen.digest});
+}
+
+void detail::when_confirmed(DB& db, const SeenState& seen, std::function<void(Result<void>)> done,
+                            const CallOptions& call) {
+  DbImpl* const impl = DbAccess::impl_of(db);
+  if (impl == nullptr) return done(fail(moved_from()));
+  impl->when_confirmed({seen.index, seen.digest}, std::move(done), call);
 }
 
 std::chrono::milliseconds detail::request_memory_of(DB& db) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 #include <fstream>
 #include <future>
 #include <random>
@@ -11,6 +12,7 @@
 #include <utility>
 
 #include <fcntl.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 #include <fmt/format.h>
@@ -18,7 +20,9 @@
 #include "base/assert.hpp"
 #include "base/command_label.hpp"
 #include "base/log_sink.hpp"
+#include "base/output.hpp"
 #include "base/printable.hpp"
+#include "datadir/interruption.hpp"
 #include "db/clients/client_session.hpp"
 #include "db/consumers/event_reads.hpp"
 #include "db/open/memory_limit.hpp"
@@ -42,6 +46,13 @@ namespace {
 std::uint64_t random_bits() {
   std::random_device device;
   return (std::uint64_t{device()} << 32) | device();
+}
+
+/// Runs no destructors, because closing the database would wait for the command.
+[[noreturn]] void end_process(const LogSink& sink, const Error& why) {
+  log_line(sink, LogLevel::error, "{}", why.message());
+  finish_printing();
+  std::_Exit(EX_TEMPFAIL);
 }
 
 std::uint64_t wall_clock() {
@@ -132,7 +143,8 @@ Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& co
       return member::Member::open({.files = *pinned,
                                    .random = random_bits(),
                                    .session = random_bits() | 1,
-                                   .traces_commands = true,
+                                   .trace_files = pinned.get(),
+                                   .boot = datadir::this_boot(),
                                    .archive = &files::posix_file_system(),
                                    .wall_clock = wall_clock()},
                                   options, commands);
@@ -213,7 +225,8 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
                               .transport = port_->transport(),
                               .mux = port_->mux(),
                               .wall_clock = wall_clock,
-                              .seed = random_bits()});
+                              .seed = random_bits(),
+                              .end_process = [&options](const Error& why) { end_process(options.log_sink, why); }});
   });
   if (!secrets_.expired()) watch_credentials();
   return started;
@@ -282,6 +295,11 @@ void DbImpl::barrier(IndexCompletion done, const CallOptions& call, Index at_lea
   member_->barrier(std::move(done), call, at_least);
 }
 
+void DbImpl::when_confirmed(const DigestAt& seen, std::function<void(Result<void>)> done, const CallOptions& call) {
+  if (auto refused = refuse()) return done(fail(std::move(*refused)));
+  member_->when_confirmed(seen, std::move(done), call);
+}
+
 Result<ReadTxn> DbImpl::read_local() {
   if (auto refused = refuse()) return fail(std::move(*refused));
   return member_->read();
@@ -294,11 +312,21 @@ std::uint64_t DbImpl::applied_time() {
 Result<ReadTxn> DbImpl::read_after(Index at_least, const CallOptions& call) {
   if (auto refused = refuse()) return fail(std::move(*refused));
   if (would_block_itself()) return fail(Error(Errc::would_deadlock));
+  const auto deadline = net::until(call.timeout.value_or(options().command_timeout));
   std::promise<Result<Index>> promise;
   auto future = promise.get_future();
   member_->barrier([&promise](Result<Index> result) { promise.set_value(std::move(result)); }, call, at_least);
   if (auto reached = future.get(); !reached) return fail(reached.error());
-  return read_local();
+  auto txn = read_local();
+  if (!txn || at_least || member_->is_confirmed({txn->index(), txn->digest()})) return txn;
+  // The transaction has also seen entries that came after the barrier.
+  std::promise<Result<void>> confirmation;
+  auto confirmed = confirmation.get_future();
+  const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
+  member_->when_confirmed({txn->index(), txn->digest()},
+                          [&confirmation](Result<void> result) { confirmation.set_value(std::move(result)); },
+                          {.timeout = left});
+  return confirmed.get().map([&] { return std::move(*txn); });
 }
 
 void DbImpl::change(member::Change change, Done done, const CallOptions& call, files::Cancelled cancelled) {

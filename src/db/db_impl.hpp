@@ -44,6 +44,9 @@ class DbImpl {
   Result<ReadTxn> read_local();
   /// Returns the log time of the newest applied entry, or 0 if the member no longer works.
   std::uint64_t applied_time();
+  /// See flotilla/detail/confirmation.hpp.
+  bool is_confirmed(const DigestAt& seen) { return !refuse() && member_->is_confirmed(seen); }
+  void when_confirmed(const DigestAt& seen, std::function<void(Result<void>)> done, const CallOptions& call);
   /// See member::Applier::read_at().
   void read_at(Index index, std::function<void(Result<ReadTxn>)> done) { member_->read_at(index, std::move(done)); }
   Result<ReadTxn> read_after(Index at_least, const CallOptions& call);

@@ -27,7 +27,7 @@ Assembly::Assembly(const Options& options, Platform platform, datadir::DataDir& 
                   .removed = [this](const Error& why) { faults_.removed(why); }}),
       storage_(context_, replication_, applying_, reporting_.announcer(),
                [this](const Applier::Report& progress) { installed(progress); }),
-      leading_(context_, driver_, applying_.agreement(), discovery_.second_cluster(), storage_.space()),
+      leading_(context_, driver_, applying_, discovery_.second_cluster(), storage_.space()),
       requests_(context_,
                 {.driver = driver_, .calls = calls, .store = data_dir.store(), .leadership = leading_.leadership()}),
       faults_(context_, {replication_, applying_, reporting_, discovery_, storage_, leading_.leadership(), requests_},
@@ -57,7 +57,7 @@ Applier::Events Assembly::applier_events() {
 void Assembly::start() {
   FLOTILLA_ASSERT_ON(platform_.loop);
   if (!address_.empty())
-    open_services(context_, {driver_, applying_.agreement(), discovery_, storage_, leading_, requests_, faults_});
+    open_services(context_, {driver_, applying_, discovery_, storage_, leading_, requests_, faults_});
   replication_.connect();
   faults_.start();
   requests_.register_session();
@@ -99,6 +99,7 @@ bool Assembly::begin_turn() {
 }
 
 void Assembly::take(raft::Ready ready) {
+  for (const state::Decision& decision : applying_.confirming().committed(ready.committed)) faults_.decided(decision);
   applying_.queue().add(std::move(ready.committed));
   for (const raft::ReadState& read : ready.reads) {
     if (!reporting_.readiness().answer(read)) requests_.answer(read);
@@ -123,7 +124,9 @@ void Assembly::end_turn() {
     platform_.loop.cancel(timer_);
     tick_after(Duration{});
   }
-  applying_.pass_on(requests_.is_waiting());
+  applying_.end_turn(requests_.is_waiting());
+  requests_.confirmed();
+  if (driver_.core().has_ready()) driver_.schedule();  // a confirmation may have ended a joint configuration
   faults_.end_turn();
   reporting_.end_turn();
 }
@@ -163,7 +166,7 @@ void Assembly::tick() {
   // was silent.
   tick_after(std::max(tick_interval(context_.options), rest_.tick(is_idle()) ? Rest::interval : Duration{}));
   replication_.tick();
-  requests_.tick(discovery_.search().why_no_leader());
+  requests_.tick(discovery_.search().why_no_leader(), applying_.confirming().obstacle());
   discovery_.tick();
   applying_.tick();
   leading_.tick(reporting_.readiness().has_caught_up());

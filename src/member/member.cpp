@@ -15,6 +15,17 @@
 #include "state/values/stored_schema.hpp"
 
 namespace flotilla::member {
+namespace {
+
+Index awaited_at_start(const datadir::DataDir& data_dir) {
+  const raft::Restored& restored = data_dir.restored();
+  if (data_dir.needs_copy()) return {};
+  if (!data_dir.abstention()) return std::max(restored.commit_index, restored.applied_index);
+  // An only member decides by itself. Any other would have to wait for its cluster.
+  return data_dir.is_alone() ? restored.entries.back().index : restored.applied_index;
+}
+
+}  // namespace
 
 Result<std::unique_ptr<Member>> Member::open(const datadir::Surroundings& surroundings, Options options,
                                              const Commands& commands) {
@@ -30,9 +41,7 @@ Result<std::unique_ptr<Member>> Member::open(const datadir::Surroundings& surrou
 Member::Member(Options options, datadir::DataDir data_dir)
     : options_(std::move(options)),
       data_dir_(std::move(data_dir)),
-      committed_at_start_(data_dir_.needs_copy()
-                              ? Index{}
-                              : std::max(data_dir_.restored().commit_index, data_dir_.restored().applied_index)),
+      committed_at_start_(awaited_at_start(data_dir_)),
       command_names_(data_dir_.store().command_names()),
       calls_(data_dir_.identity().sessions.front(), options_) {}
 
@@ -186,15 +195,34 @@ std::optional<Error> Member::refuse(std::string_view name, std::span<const std::
 }
 
 void Member::barrier(IndexCompletion done, const CallOptions& call, Index at_least) {
+  submit({.done = std::move(done), .at_least = at_least, .is_local = static_cast<bool>(at_least)}, call);
+}
+
+bool Member::is_confirmed(const DigestAt& seen) const {
+  return data_dir_.store().votes().judge(seen) == state::OwnVotes::Verdict::released;
+}
+
+void Member::when_confirmed(const DigestAt& seen, std::function<void(Result<void>)> done, const CallOptions& call) {
+  if (is_confirmed(seen)) return done({});
+  const auto ended = [this, seen, done = std::move(done)](const Result<Index>& reached) {
+    if (!reached) return done(fail(reached.error()));
+    if (is_confirmed(seen)) return done({});
+    done(fail(Errc::diverged,
+              "the database of this member was replaced before a majority had confirmed the read. Try again"));
+  };
+  submit({.done = ended, .at_least = seen.index}, call);
+}
+
+void Member::submit(Reads::Barrier barrier, const CallOptions& call) {
   const auto end = [this](const IndexCompletion& function, Result<Index> result) {
     --barriers_;
     if (!result) calls_.failures().add(result.error());
     complete(&options_.log_sink, [&] { function(std::move(result)); });
   };
-  if (barriers_.fetch_add(1) >= options_.pending_calls_max) return end(done, fail(Error(Errc::overloaded)));
-  assembly_->requests().submit(
-      Reads::Barrier{deadline(call, loop_->now()),
-                     [end, done = std::move(done)](Result<Index> result) { end(done, std::move(result)); }, at_least});
+  if (barriers_.fetch_add(1) >= options_.pending_calls_max) return end(barrier.done, fail(Error(Errc::overloaded)));
+  barrier.deadline = deadline(call, loop_->now());
+  barrier.done = [end, done = std::move(barrier.done)](Result<Index> result) { end(done, std::move(result)); };
+  assembly_->requests().submit(std::move(barrier));
 }
 
 void Member::change(Change change, std::function<void(Result<void>)> done, const CallOptions& call,

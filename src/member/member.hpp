@@ -68,9 +68,13 @@ class Member {
   /// `until`: see state::RequestName.
   void command(std::string_view name, std::span<const std::string_view> args, Done done, const CallOptions& call,
                std::uint64_t until = 0, const state::CallerName& caller = {});
-  /// Waits until this member has applied `at_least`, or, if that is 0, everything that was committed before the call.
   bool has_command(std::string_view name) const;
+  /// Waits until this member has applied `at_least`. If that is 0, it waits until everything that was committed before the call is
+  /// applied and confirmed.
   void barrier(IndexCompletion done, const CallOptions& call, Index at_least = {});
+  /// See flotilla/detail/confirmation.hpp.
+  bool is_confirmed(const DigestAt& seen) const;
+  void when_confirmed(const DigestAt& seen, std::function<void(Result<void>)> done, const CallOptions& call);
   void change(Change change, std::function<void(Result<void>)> done, const CallOptions& call,
               files::Cancelled cancelled = {});
   void compact(std::function<void(Result<void>)> done);
@@ -115,6 +119,7 @@ class Member {
   std::optional<Error> refuse(std::string_view name, std::span<const std::string_view> args,
                               const state::RequestName& request, const state::CallerName& caller) const;
   Duration deadline(const CallOptions& call, Duration now) const;
+  void submit(Reads::Barrier barrier, const CallOptions& call);
   Address advertised() const;
   void ask(std::function<void(Result<void>)> done, std::function<void(std::function<void(Result<void>)>)> begin);
 

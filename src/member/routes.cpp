@@ -17,13 +17,13 @@ services::Consensus::Events consensus_events(Loop& loop, const Receivers& to) {
                 to.driver.schedule();
               },
           .clock = [to](NodeId member, std::uint64_t time) { to.leading.timekeeper().heard(member, time); },
-          .mark = [to](NodeId member, const DigestAt& mark) { to.agreement.heard(member, mark); },
+          .mark = [to](NodeId member, const DigestAt& mark) { to.applying.agreement().heard(member, mark); },
           .copy_wanted = [to](NodeId member, Index at_least) { to.storage.snapshots().heal(member, at_least); },
           .shortage =
               [to](NodeId member, std::optional<Errc> why) {
                 to.storage.space().heard(member, why, to.driver.core().configuration());
               },
-          .fenced = [to](NodeId member, bool fenced) { to.agreement.set_fenced(member, fenced); },
+          .fenced = [to](NodeId member, bool fenced) { to.applying.agreement().set_fenced(member, fenced); },
           .unreachable =
               [to](NodeId member, bool ended) {
                 to.driver.core().unreachable(member, ended);
@@ -33,8 +33,11 @@ services::Consensus::Events consensus_events(Loop& loop, const Receivers& to) {
           .refuse = [to](const net::Hello& member) { return to.discovery.runs().refuse(member); },
           // A link calls this, and stopping the member destroys that link. So the member stops in a later task of the
           // loop.
-          .rolled_back =
-              [&loop, to](const Error& why) { loop.post([&faults = to.faults, why] { faults.rolled_back(why); }); }};
+          .rolled_back = [&loop,
+                          to](const Error& why) { loop.post([&faults = to.faults, why] { faults.rolled_back(why); }); },
+          .votes = [to](NodeId member,
+                        const services::VoteReport& report) { to.applying.confirming().heard(member, report); },
+          .hears_votes = [to](NodeId member) { to.applying.confirming().connected(member); }};
 }
 
 services::Forwarding::Events forwarding_events(const Receivers& to) {

@@ -1,7 +1,7 @@
 // Opens the services for other members, and passes what they receive to the part that it concerns.
 #pragma once
 
-#include "member/apply/agreement.hpp"
+#include "member/apply/applying.hpp"
 #include "member/cluster/cluster_discovery.hpp"
 #include "member/faults/faults.hpp"
 #include "member/leader/leading.hpp"
@@ -12,7 +12,7 @@ namespace flotilla::member {
 
 struct Receivers {
   Driver& driver;
-  Agreement& agreement;
+  Applying& applying;
   ClusterDiscovery& discovery;
   Storage& storage;
   Leading& leading;

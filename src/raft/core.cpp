@@ -382,6 +382,12 @@ void Core::campaign() {
   state_->campaign();
   state_->check();
 }
+void Core::settle_configuration(Index index) {
+  if (std::exchange(state_->settled_configuration, index) >= index) return;
+  if (state_->leading() != nullptr && state_->configuration().joint() && state_->own_term_committed())
+    state_->follow_configuration();
+}
+
 void Core::set_reluctant(bool reluctant) {
   state_->reluctant = reluctant;
   state_->reset_election_timer();

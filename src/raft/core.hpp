@@ -112,6 +112,10 @@ class Core {
   /// Starts an election now, if this member may become leader. For tests, and for the start of a one-member cluster.
   void campaign();
 
+  /// The voters change again, and a joint configuration ends, only if the newest configuration is at `index` or before it. The
+  /// caller can thus let its state machine catch up with one change before the next. At first, nothing is held back.
+  void settle_configuration(Index index);
+
   /// A reluctant member leaves elections to the others. It stands for one only if no other member has done so for ten
   /// times as long as usual, because its log may be needed.
   void set_reluctant(bool reluctant);

@@ -78,6 +78,11 @@ std::optional<Error> Core::State::refuse_change(const Configuration& wanted) con
     return Error(Errc::overloaded,
                  "another change of members is in progress. This one was not started. Try again later");
   }
+  if (configuration_index() > settled_configuration && voters_changed(configuration().members, wanted.members) > 0) {
+    return Error(Errc::overloaded,
+                 "no majority has confirmed the entries up to the last change of members. This one was not started. "
+                 "Check the status, and try again");
+  }
   if (!would_have_quorum(wanted))
     return Error(
         Errc::overloaded,
@@ -149,7 +154,7 @@ void Core::State::drop_old_configurations() {
 void Core::State::follow_configuration() {
   FLOTILLA_ASSERT(leading() != nullptr);
   if (configuration_index() > commit_index) return;
-  if (configuration().joint()) return leave_joint();
+  if (configuration().joint()) return configuration_index() <= settled_configuration ? leave_joint() : void();
   if (must_leave()) transfer_and_step_down();
 }
 

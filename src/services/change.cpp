@@ -83,6 +83,7 @@ std::string encode(const Change& change) {
   out.u8(static_cast<std::uint8_t>(change.kind)).u64(change.id.value).u64(change.to.value);
   encode_members(out, change.members);
   if (change.kind == Kind::configure) encode_members(out, change.seen);
+  if (change.kind == Kind::skip) out.u64(change.entry.index.value).u32(change.entry.crc);
   return bytes;
 }
 
@@ -93,9 +94,10 @@ std::optional<Change> decode_change(std::string_view bytes) {
   change.kind = Kind{kind};
   change.id = NodeId{in.u64()};
   change.to = NodeId{in.u64()};
-  if (kind == 0 || kind > static_cast<std::uint8_t>(Kind::transfer)) return std::nullopt;
+  if (kind == 0 || kind > static_cast<std::uint8_t>(Kind::skip)) return std::nullopt;
   if (!decode_members(in, change.members)) return std::nullopt;
   if (change.kind == Kind::configure && !decode_members(in, change.seen)) return std::nullopt;
+  if (change.kind == Kind::skip) change.entry = {Index{in.u64()}, in.u32()};
   if (refuse_unsent(change)) return std::nullopt;
   const bool adds_one = change.kind == Kind::add_learner || change.kind == Kind::replace;
   if (!in.done() || (adds_one && change.members.size() != 1)) return std::nullopt;

@@ -1,4 +1,4 @@
-// Requests to change the members or the leader. member/leader/membership.hpp carries them out. net/PROTOCOL.md#changes
+// Requests to change the members or the leader, or to log a decision. member/leader carries them out. net/PROTOCOL.md#changes
 #pragma once
 
 #include <cstdint>
@@ -12,6 +12,7 @@
 #include "flotilla/status.hpp"
 #include "raft/core.hpp"
 #include "services/administration.hpp"
+#include "state/values/skipped.hpp"
 
 namespace flotilla::services {
 
@@ -24,6 +25,8 @@ struct Change {
     replace = 4,
     configure = 5,
     transfer = 6,
+    decide = 7,  ///< the members have computed different writes, and the data of `id` is to count
+    skip = 8,    ///< the command of `entry` hangs or crashes the members, and is to fail
   };
   Kind kind = Kind::configure;
   /// The member to promote or to remove. replace: the old member. transfer: the leader, or 0 if it is not known yet.
@@ -35,6 +38,7 @@ struct Change {
   /// configure: the members that the caller could see. A change that arrives late must not undo what has happened since.
   /// If it is empty, nothing is checked.
   std::vector<MemberInfo> seen = {};
+  state::EntryId entry = {};
 
   static Change join(MemberInfo member);
   static Change add_learner(NodeId id, Address address);
@@ -43,6 +47,11 @@ struct Change {
   static Change replace(NodeId old, MemberInfo replacement);
   static Change configure(std::vector<MemberInfo> members, std::vector<MemberInfo> seen = {});
   static Change transfer(std::optional<NodeId> to);
+  static Change decide(NodeId id) { return {Kind::decide, id, {}, {}}; }
+  static Change skip(const state::EntryId& entry) { return {Kind::skip, {}, {}, {}, {}, entry}; }
+
+  /// Whether it asks for a decision, which leaves the members as they are.
+  bool is_decision() const { return kind == Kind::decide || kind == Kind::skip; }
 
   friend bool operator==(const Change&, const Change&) = default;
 };

@@ -15,13 +15,14 @@ namespace {
 /// A new member lists nobody yet. All others call it, and the leader may be the last.
 constexpr std::ptrdiff_t unlisted_max = raft::members_max;
 // The sender's clock, digests of what its commands did, a request for a copy of the receiver's database, the sender's
-// lack of space, whether it is fenced, and its Candidacy. All other frames are Raft messages.
+// lack of space, whether it is fenced, its Candidacy, and its votes. All other frames are Raft messages.
 constexpr std::uint8_t clock_frame = 64;
 constexpr std::uint8_t marks_frame = 65;
 constexpr std::uint8_t copy_frame = 66;
 constexpr std::uint8_t shortage_frame = 67;
 constexpr std::uint8_t fenced_frame = 68;
 constexpr std::uint8_t candidacy_frame = 69;
+constexpr std::uint8_t votes_frame = 70;
 constexpr std::uint16_t candidacy_since = 8;  ///< the protocol version
 constexpr std::uint16_t map_bytes_since = 9;
 
@@ -139,6 +140,8 @@ void Consensus::connect(const MemberInfo& member, bool unlisted) {
     receiver.hears_candidacy = hello.version >= candidacy_since;
     receiver.hears_map_bytes = hello.version >= map_bytes_since;
     tell_candidacy(receiver);
+    receiver.hears_votes = hello.version >= votes_version;
+    if (receiver.hears_votes) events_.hears_votes(id);
   };
   net::Link::Events events{
       .up = up,
@@ -237,6 +240,13 @@ void Consensus::tell(const std::vector<DigestAt>& marks) {
   }
 }
 
+bool Consensus::tell_votes(NodeId member, std::string report) {
+  FLOTILLA_ASSERT_ON(context_.loop);
+  const auto at = receivers_.find(member);
+  return at != receivers_.end() && at->second.hears_votes && at->second.link->up() && may_speak() &&
+         at->second.link->send(net::to_frame(votes_frame, std::move(report)));
+}
+
 void Consensus::ask_for_copy(NodeId member, Index at_least) {
   FLOTILLA_ASSERT_ON(context_.loop);
   const auto at = receivers_.find(member);
@@ -282,6 +292,11 @@ void Consensus::dial_back(const net::Hello& hello) {
 /// Handles what is no Raft message. Returns false if the frame is one, or is malformed.
 bool Consensus::receive_news(NodeId from, const net::ReceivedFrame& frame) {
   Decoder in(frame.body.view());
+  if (frame.type == votes_frame) {
+    const auto report = decode_report(frame.body.view());
+    if (report) events_.votes(from, *report);
+    return report.has_value();
+  }
   if (frame.type == candidacy_frame) {
     const Candidacy candidacy{.priority = in.u32(), .is_fit = in.u8() == 1, .map_bytes = in.done() ? 0 : in.u64()};
     if (in.done()) candidacies_[from] = candidacy;

@@ -14,6 +14,7 @@
 #include "flotilla/status.hpp"
 #include "raft/message.hpp"
 #include "services/service.hpp"
+#include "services/votes.hpp"
 #include "state/rows/sessions.hpp"
 #include "state/values/payload.hpp"
 
@@ -62,6 +63,9 @@ class Consensus final : public Service {
     std::function<std::optional<Error>(const net::Hello&)> refuse;
     /// Another member knows a newer run of this member. From now on, this member sends no messages.
     std::function<void(const Error&)> rolled_back;
+    std::function<void(NodeId, const VoteReport&)> votes = [](NodeId, const VoteReport&) {};
+    /// A link to that member has come up, and it understands votes.
+    std::function<void(NodeId)> hears_votes = [](NodeId) {};
   };
   Consensus(const Context& context, Options options, Events events);
 
@@ -95,6 +99,8 @@ class Consensus final : public Service {
   Candidacy candidacy_of(NodeId member) const;
   /// Tells all connected members what the commands of this member did.
   void tell(const std::vector<DigestAt>& marks);
+  /// Sends the result of encode_report(). Returns false if the link is down or full, or the member would not understand it.
+  bool tell_votes(NodeId member, std::string report);
   /// Asks a member for a copy of its database.
   void ask_for_copy(NodeId member, Index at_least);
   /// Disconnects the members that `refuse` now refuses, because more may be known about their runs.
@@ -109,6 +115,7 @@ class Consensus final : public Service {
     bool asked = false;            ///< it has accepted the hello, or could not be reached
     bool hears_candidacy = false;  ///< its protocol version has that frame
     bool hears_map_bytes = false;  ///< and that field
+    bool hears_votes = false;
   };
   void connect(const MemberInfo& member, bool unlisted);
   bool is_connected(NodeId id) const;

@@ -28,9 +28,10 @@ struct SnapshotSender::Transfer {
   Duration due{};  ///< when the receiver is dialled at the earliest
   std::unique_ptr<net::Link> link;
   bool up = false;
-  Copy copy;                  ///< nullptr until the copy is made
-  std::uint64_t read = 0;     ///< bytes that the snapshot thread was asked to read
-  std::uint64_t written = 0;  ///< bytes that the receiver has written
+  bool hears_backing = false;  ///< the receiver's protocol version has those fields
+  Copy copy;                   ///< nullptr until the copy is made
+  std::uint64_t read = 0;      ///< bytes that the snapshot thread was asked to read
+  std::uint64_t written = 0;   ///< bytes that the receiver has written
   bool sent = false;
   Duration progress_at{};
 };
@@ -68,8 +69,10 @@ void SnapshotSender::connect(const std::shared_ptr<Transfer>& transfer) {
   transfer->progress_at = loop_.now();
   const std::weak_ptr<Transfer> weak = transfer;
   net::Link::Events events{.up =
-                               [this, weak](const net::Hello&) {
-                                 if (const auto up = weak.lock()) connected(up);
+                               [this, weak](const net::Hello& hello) {
+                                 const auto up = weak.lock();
+                                 if (up) up->hears_backing = hello.version >= votes_version;
+                                 if (up) connected(up);
                                },
                            .frame =
                                [this, weak](net::ReceivedFrame frame) {
@@ -201,6 +204,8 @@ void SnapshotSender::begin(Transfer& transfer) {
       .u64(copy.bytes())
       .u64(copy.hash().high)
       .u64(copy.hash().low);
+  if (const auto backing = transfer.hears_backing ? events_.backing(transfer.receiver.id) : std::nullopt)
+    Encoder(body).u64(backing->confirmed.value).u64(backing->covered.value).u64(backing->decision.value);
   transfer.link->send(net::to_frame(snapshot_begin_frame, std::move(body)));
 }
 

@@ -7,6 +7,7 @@
 
 #include "raft/ready.hpp"
 #include "services/service.hpp"
+#include "services/votes.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::services {

@@ -56,6 +56,7 @@ struct Store::Parts {
   LastCheckpoint last_checkpoint;
   Feed feed;
   StateMachine machine;
+  std::optional<RunNotes> run;               ///< see join_votes()
   std::atomic<std::uint64_t> snapshots = 0;  ///< how many have replaced the database
   std::atomic<bool> was_written_again = false;
   const std::shared_ptr<const void> redo_hold = std::make_shared<const bool>();
@@ -66,7 +67,7 @@ namespace {
 /// Runs a check of `program` on the data of a store. A damaged one passes, because its member must run to be repaired.
 Result<void> check_on(Store& store, OwnProgram& program, Result<void> (OwnProgram::*check)(const OwnProgram::Data&)) {
   const bool has_types = !program.notes()->meanings.tables.empty() || !program.notes()->parameters.empty();
-  const auto had_types = [](const auto& member) { return !member.second.empty(); };
+  const auto had_types = [](const auto& member) { return member.second.size() > member.second.count(RunNotes::label); };
   if (!store.schema() && !has_types && std::ranges::none_of(store.nodes()->shapes, had_types)) return {};
   const auto txn = store.read();
   if (!txn) return fail(txn.error());
@@ -253,6 +254,16 @@ void Store::keep_redo_log(std::shared_ptr<RedoLog> redo_log) {
   parts_->machine.keep_redo_log(std::move(redo_log));
 }
 
+void Store::join_votes(NodeId self, const RunNotes& run, const std::string& votes_path) {
+  parts_->run = run;
+  votes().keep(*parts_->options.files, votes_path, run.waits);
+  parts_->machine.vote_as(self);
+}
+
+OwnVotes& Store::votes() const {
+  return parts_->machine.votes();
+}
+
 std::shared_ptr<const void> Store::hold_redo_log() const {
   return parts_->redo_hold;
 }
@@ -352,6 +363,7 @@ Result<Index> Store::finish_checkpoint(NewCheckpoint& checkpoint, const std::fun
   if (RedoLog* const redo_log = parts_->machine.redo_log();
       redo_log != nullptr && index && *index && parts_->redo_hold.use_count() == 1)
     redo_log->trim(*index);
+  if (index && *index) votes().save(*index);
   return index;
 }
 
@@ -498,6 +510,7 @@ Result<void> Store::adopt(Store& other, const std::function<Result<void>()>& pub
   parts_->machine.adopt(other.parts_->machine);
   if (RedoLog* const redo_log = parts_->machine.redo_log(); redo_log != nullptr)
     is_copy ? redo_log->trim(last_checkpoint().index) : redo_log->remove_after(Index{});
+  votes().save(last_checkpoint().index);
   if (!is_copy) parts_->feed.replaced({applied().index, applied().digest});
   if (EffectSink* const sink = parts_->machine.effect_sink(); sink != nullptr && !is_copy)
     sink->replaced({applied().index, applied().digest}, applied().time);
@@ -580,6 +593,7 @@ std::vector<std::string> Store::command_labels() const {
 Shapes Store::command_shapes() const {
   Shapes shapes = shapes_of(parts_->commands);
   parts_->program.notes()->add_to(shapes);
+  if (parts_->run) parts_->run->add_to(shapes);
   return shapes;
 }
 

@@ -35,6 +35,7 @@
 #include "state/txn/running_command.hpp"
 #include "state/values/applied.hpp"
 #include "state/values/payload.hpp"
+#include "state/values/run_notes.hpp"
 
 namespace flotilla::state {
 
@@ -44,6 +45,7 @@ class StoredSchema;
 class Database;
 class EffectSink;
 class NewCheckpoint;
+class OwnVotes;
 class RedoLog;
 struct RedoRecord;
 
@@ -104,6 +106,10 @@ class Store {
   /// From now on, apply() appends to this log, a checkpoint trims it, and a snapshot empties it. Call it before other threads
   /// use the store.
   void keep_redo_log(std::shared_ptr<RedoLog> redo_log);
+  /// Makes this the store of the member `self`, whose answers may wait for votes. `votes_path`: see OwnVotes::keep(). Call it
+  /// before the first entry is applied.
+  void join_votes(NodeId self, const RunNotes& run, const std::string& votes_path);
+  OwnVotes& votes() const;
   /// While the result lives, checkpoints do not trim the redo log. Thread: any.
   std::shared_ptr<const void> hold_redo_log() const;
   /// What the database includes since the last apply(), install() or adopt(). Thread: apply.

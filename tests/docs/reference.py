@@ -35,7 +35,7 @@ OPTION_GROUPS = {
     "Security": "secret_file certificate_file key_file authority_file plain_text",
     "Leadership and failover": "election_timeout heartbeat_interval priority replace_dead_voter_after",
     "Calls and reads": """command_timeout request_memory entry_bytes_max pending_calls_max readers_max query_threads
-        apply_interval batch_entries_max batch_bytes_max""",
+        confirm_answers apply_interval batch_entries_max batch_bytes_max""",
     "Connections": """connections_max connections_per_address_max unclassified_max classify_timeout service_threads
         answer_probes_while_opening""",
     "Memory": """pending_bytes_max client_memory_bytes_max log_cache_bytes feed_bytes_max write_buffer_bytes
@@ -46,7 +46,7 @@ OPTION_GROUPS = {
     "The journal": """journal_dir journal_interval journal_backup_interval journal_age_max journal_bytes_max
         journal_spool_bytes_max""",
     "Scrubbing and repair": """check_interval check_bytes_per_second verify_bytes_max rejoin_if_damaged skip_entries
-        accept_changed_replay accept_changed_schema""",
+        accept_changed_replay accept_changed_schema build_id""",
     "Callbacks": "log_sink on_event dial cancel_open",
 }
 BYTES = {"GiB": 1 << 30, "MiB": 1 << 20, "KiB": 1 << 10, "B": 1}

@@ -23,13 +23,28 @@ constexpr Duration eager_pause = std::chrono::milliseconds(10);
 /// sooner and decides which data is right.
 constexpr Duration contest_patience = std::chrono::seconds(2);
 
-std::string text_of(const Agreement::Difference& where) {
+}  // namespace
+
+std::string Agreement::text_of(const Difference& where) const {
   const Index first = where.agreed.next();
-  if (first == where.differs) return fmt::format("entry {}", first.value);
+  if (first == where.differs) return first == named_.first ? named_.second : fmt::format("entry {}", first.value);
   return fmt::format("one of the entries {} to {}", first.value, where.differs.value);
 }
 
-}  // namespace
+void Agreement::voted(NodeId member, const DigestAt& mark) {
+  FLOTILLA_ASSERT_ON(loop_);
+  if (core_.configuration().contains(member)) add(member, mark);
+}
+
+void Agreement::confirmed(Index index, bool is_binding) {
+  FLOTILLA_ASSERT_ON(loop_);
+  confirmed_ = index;
+  are_votes_binding_ = is_binding;
+  for (Difference* const known : {&differences_[core_.id()], &contested_}) {
+    known->agreed = std::max(known->agreed, index);
+    if (known->differs <= index) known->differs = {};
+  }
+}
 
 void Agreement::applied(const DigestAt& newest, std::span<const DigestAt> milestones) {
   FLOTILLA_ASSERT_ON(loop_);
@@ -101,6 +116,7 @@ void Agreement::judge(Index index, const Digests& digests) {
 }
 
 Index Agreement::agreed() const {
+  if (are_votes_binding_) return confirmed_;
   if (majority_of({{core_.id(), newest_.digest}}) && core_.configuration().is_voter(core_.id())) return newest_.index;
   const auto own = differences_.find(core_.id());
   return own == differences_.end() ? Index() : own->second.agreed;
@@ -163,9 +179,10 @@ std::string Agreement::contest() const {
     digests.push_back(fmt::format("{} ({:016x})", name_of(member), digest));
   }
   return fmt::format(
-      "the members have had different data since {}, and no majority of the voters agrees. All of them therefore "
-      "continue to serve. These members were compared: {}",
-      text_of(contested_), fmt::join(digests, ", "));
+      "the members have had different data since {}, and no majority of the voters agrees.{} These members were "
+      "compared: {}",
+      text_of(contested_), are_votes_binding_ ? "" : " All of them therefore continue to serve.",
+      fmt::join(digests, ", "));
 }
 
 void Agreement::warn() {

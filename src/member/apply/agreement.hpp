@@ -1,4 +1,5 @@
-// Finds members on which a command had a different effect than on the others (docs/design.md, "Agreement").
+// Finds members whose data differs from that of a majority (docs/design.md, "Agreement"). It compares digests at milestones,
+// which members of every release send.
 #pragma once
 
 #include <map>
@@ -26,6 +27,12 @@ class Agreement {
   void applied(const DigestAt& newest, std::span<const DigestAt> milestones);
   /// Records a digest that another member has reported.
   void heard(NodeId member, const DigestAt& mark);
+  /// Records a digest that is known from the votes of a member, which may be this one.
+  void voted(NodeId member, const DigestAt& mark);
+  /// `text` describes this entry better than its index does.
+  void name(Index entry, std::string text) { named_ = {entry, std::move(text)}; }
+  /// Votes have confirmed the digests of this member up to here. If they are binding, milestones confirm nothing.
+  void confirmed(Index index, bool is_binding);
   /// Returns what this member should tell the others now: its milestones since the last call, and once per second its
   /// newest digest while it is idle.
   std::vector<DigestAt> tick();
@@ -49,7 +56,9 @@ class Agreement {
   bool differs(NodeId member) const;
   /// Records whether a member says that it waits for a copy of the database. Others may not know that from its digests.
   void set_fenced(NodeId member, bool fenced);
-  bool needs_repair(NodeId member) const { return differs(member) || fenced_.contains(member); }
+  bool is_fenced(NodeId member) const { return fenced_.contains(member); }
+  bool needs_repair(NodeId member) const { return differs(member) || is_fenced(member); }
+  std::string name_of(NodeId member) const;
   /// The database of this member was replaced by one that includes the entries up to `begin`. The digests that this
   /// member has reported up to there no longer count.
   void replaced(const DigestAt& begin);
@@ -61,7 +70,7 @@ class Agreement {
   std::string contest() const;
   void judge(Index index, const Digests& digests);
   void warn();
-  std::string name_of(NodeId member) const;
+  std::string text_of(const Difference& where) const;
 
   const Loop& loop_;
   const raft::Core& core_;
@@ -75,6 +84,9 @@ class Agreement {
   Digests contestants_;   ///< at the newest entry where they were compared
   Duration contested_since_{};
   bool warned_ = false;
+  std::pair<Index, std::string> named_;
+  Index confirmed_;
+  bool are_votes_binding_ = false;
 
   DigestAt newest_;
   Duration newest_at_{};

@@ -1,5 +1,6 @@
 #include "member/apply/applier.hpp"
 
+#include <algorithm>
 #include <exception>
 #include <iterator>
 #include <span>
@@ -9,6 +10,7 @@
 
 #include "base/advice.hpp"
 #include "base/assert.hpp"
+#include "state/apply/own_votes.hpp"
 
 namespace flotilla::member {
 namespace {
@@ -167,22 +169,58 @@ Result<void> Applier::apply() {
   entries_.fetch_add(static_cast<std::uint64_t>(rest - batch_.begin()), std::memory_order_relaxed);
   batch_entries_.add(Duration(rest - batch_.begin()));
   batch_.erase(batch_.begin(), rest);
-  // Callers may issue their next call immediately. The loop is woken only after a group of them, so one turn serves many
-  // of these calls.
-  progress_.ended.reserve(outcomes->size());  // no exception may leave a caller answered but asleep
-  std::span<state::Outcome> untold(*outcomes);
-  for (; untold.size() > told_together; untold = untold.subspan(told_together)) {
-    const HoldWakes hold(loop_);
-    for (state::Outcome& outcome : untold.first(told_together)) end_call(outcome, applied, progress_);
-  }
-  if (!finishing_) executor_.continue_with(loop_);  // a task may do this only once
-  for (state::Outcome& outcome : untold) end_call(outcome, applied, progress_);
-  calls_.blocked()->wake();
-  if (!progress_.ended.empty()) completion_.add(loop_.now() - applied);
+  hold(*outcomes, progress_);
+  end_calls(applied, progress_, !finishing_);
   store_.feed().announce();
   tell();
   show();
   return {};
+}
+
+/// Keeps the outcomes of this process' calls until they are released. That of its session depends on no command.
+void Applier::hold(std::vector<state::Outcome>& outcomes, Report& progress) {
+  for (state::Outcome& outcome : outcomes) {
+    if (outcome.call.session != calls_.session()) continue;
+    if (outcome.call.sequence == 0) {
+      progress.session_outcomes.push_back(std::move(outcome.result));
+    } else {
+      unreleased_.push_back(std::move(outcome));
+    }
+  }
+  // Set before released() is read, so that either this thread sees a new value, or the loop calls for a release.
+  holds_outcomes_ = !unreleased_.empty();
+}
+
+void Applier::end_calls(Duration now, Report& progress, bool continues_with_loop) {
+  const auto is_released = [through = store_.votes().released()](const auto& one) { return one.index <= through; };
+  const auto end = std::ranges::partition_point(unreleased_, is_released);
+  std::span<state::Outcome> untold(unreleased_.begin(), end);
+  // Callers may issue their next call immediately. The loop is woken only after a group of them, so one turn serves many
+  // of these calls.
+  progress.ended.reserve(untold.size());  // no exception may leave a caller answered but asleep
+  for (; untold.size() > told_together; untold = untold.subspan(told_together)) {
+    const HoldWakes hold(loop_);
+    for (state::Outcome& outcome : untold.first(told_together)) end_call(outcome, now, progress);
+  }
+  if (continues_with_loop) executor_.continue_with(loop_);  // a task may do this only once
+  for (state::Outcome& outcome : untold) end_call(outcome, now, progress);
+  calls_.blocked()->wake();
+  unreleased_.erase(unreleased_.begin(), end);
+  holds_outcomes_ = !unreleased_.empty();
+  if (!progress.ended.empty()) completion_.add(loop_.now() - now);
+}
+
+void Applier::release() {
+  FLOTILLA_ASSERT_ON(loop_);
+  const bool holds_changes = store_.feed().recording() && store_.votes().waits();
+  if ((!holds_outcomes_ && !holds_changes) || releasing_.exchange(true)) return;
+  executor_.post([this] {
+    releasing_ = false;
+    progress_.clear();
+    end_calls(loop_.now(), progress_, !finishing_);
+    store_.feed().announce_released();
+    if (!progress_.ended.empty()) tell();
+  });
 }
 
 void Applier::read_at(Index index, Seen done) {
@@ -211,12 +249,15 @@ void Applier::show() {
   }
 }
 
-/// Completes the call if this process made it and still waits for it.
+/// Completes the call if this process still waits for it.
 void Applier::end_call(state::Outcome& outcome, Duration now, Report& progress) {
-  if (outcome.call.session != calls_.session()) return;
-  if (outcome.call.sequence == 0) {
-    progress.session_outcomes.push_back(std::move(outcome.result));
-  } else if (auto done = calls_.take(outcome.call.sequence)) {
+  if (store_.votes().take_disputed_result(outcome.index) && outcome.result) {
+    outcome.result =
+        fail(Errc::already_applied,
+             "the command took effect, but the members have computed different results for it, and that of "
+             "this member has no majority. Repeat the call with its request id on another member");
+  }
+  if (auto done = calls_.take(outcome.call.sequence)) {
     command_.add(now - done->begun);
     if (!done->is_blocked()) calls_.blocked()->wake();  // a completion may take long
     (*done)(std::move(outcome.result), false);
@@ -238,12 +279,14 @@ void Applier::end(const Error& error) {
   loop_.post([this, error] { events_.failed(error); });
 }
 
-void Applier::install(state::Directory& directory, const state::Applied& received, Installed done) {
+void Applier::install(state::Directory& directory, const state::Applied& received, Index last_vote, Installed done) {
   FLOTILLA_ASSERT_ON(loop_);
-  executor_.post([this, &directory, received, done = std::move(done)]() mutable {
+  executor_.post([this, &directory, received, last_vote, done = std::move(done)]() mutable {
     if (failed_) return;
     bool half_way = false;
-    auto installed = install_now(directory, received, half_way);
+    auto installed = store_.applied().index > last_vote
+                         ? fail(Errc::invalid_argument, "this member has applied further entries meanwhile")
+                         : install_now(directory, received, half_way);
     // No other copy would fit this program either.
     if (!installed && (half_way || installed.error() == Errc::version_unsupported)) return end(installed.error());
     show();
@@ -275,17 +318,18 @@ Result<Applier::Report> Applier::install_now(state::Directory& directory, const 
   FLOTILLA_ASSERT(store_.applied().index == received.index);
   ++installed_;
   if (fenced || paused_) go_on();
-  Report progress;
-  progress.applied_index = received.index;
-  progress.applied_term = received.term;
-  progress.digest = store_.applied().digest;
+  unreleased_.clear();
+  progress_.clear();
+  progress_.applied_index = received.index;
+  progress_.applied_term = received.term;
+  progress_.digest = store_.applied().digest;
+  Report progress = progress_;
   // The snapshot includes entries that this member never applied. The session table has the results of their calls.
   auto remembered = store_.remembered(calls_.session());
   if (!remembered) return progress;
   progress.session_outcomes.emplace_back(Bytes());
-  const Duration now = loop_.now();
-  for (state::Outcome& outcome : *remembered) end_call(outcome, now, progress);
-  calls_.blocked()->wake();
+  hold(*remembered, progress);
+  end_calls(loop_.now(), progress, false);
   return progress;
 }
 

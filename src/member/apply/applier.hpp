@@ -1,5 +1,5 @@
 // Applies committed entries to the database, many in one LMDB transaction, and completes the calls of this process with
-// their results.
+// their results once those are confirmed.
 #pragma once
 
 #include <atomic>
@@ -62,6 +62,8 @@ class Applier {
   /// Applies the submitted entries in one task, because an executor that stops takes no further ones. Begins no batch
   /// after a second, so that a member that is far behind can close.
   void finish();
+  /// Completes the calls whose entries have been confirmed since, and lets subscribers see their changes.
+  void release();
   /// Tries a waiting batch again. To be called when there may be space again, or when `hold_back` may have changed.
   void retry();
   bool held_back() const { return held_back_.load(std::memory_order_relaxed); }
@@ -81,9 +83,10 @@ class Applier {
 
   /// Replaces the database with the snapshot that `directory` has received, between two batches. The snapshot may
   /// include entries that are submitted later. `done` runs on the loop, and an error means that nothing has changed. If
-  /// the replacement fails half-way, Events::failed runs instead of `done`.
+  /// the replacement fails half-way, Events::failed runs instead of `done`. It fails if this member has voted for an entry
+  /// after `last_vote`, which the loop cannot rule out while entries are being applied.
   using Installed = std::function<void(Result<Report>)>;
-  void install(state::Directory& directory, const state::Applied& received, Installed done);
+  void install(state::Directory& directory, const state::Applied& received, Index last_vote, Installed done);
   /// Passes `done` the database as it is after exactly this entry. invalid_argument: it has applied later ones already.
   /// `done` runs on the apply executor, unless the member stops before. Thread: any.
   using Seen = std::function<void(Result<ReadTxn>)>;
@@ -106,6 +109,8 @@ class Applier {
   Result<std::vector<state::Outcome>> apply_to_store();
   Result<void> apply();
   void show();
+  void hold(std::vector<state::Outcome>& outcomes, Report& progress);
+  void end_calls(Duration now, Report& progress, bool continues_with_loop);
   void end_call(state::Outcome& outcome, Duration now, Report& progress);
   Result<Report> install_now(state::Directory& directory, const state::Applied& received, bool& half_way);
   void end(const Error& error);
@@ -127,12 +132,15 @@ class Applier {
   bool reporting_ = false;              // guarded by mutex_: a task on the loop will report unreported_
   std::atomic<bool> retrying_ = false;  ///< a retry is queued, perhaps behind a long task
   std::atomic<bool> held_back_ = false;
+  std::atomic<bool> holds_outcomes_ = false;
+  std::atomic<bool> releasing_ = false;  ///< a release is queued
   std::atomic<bool> waits_for_space_ = false;
   // Used on the apply executor only:
-  std::vector<raft::Entry> batch_;     ///< if not empty between two tasks, it waits for retry()
-  Report progress_;                    ///< of the current batch
-  std::multimap<Index, Seen> sights_;  ///< see read_at()
-  std::error_code full_;               ///< as last reported to Events::full
+  std::vector<raft::Entry> batch_;          ///< if not empty between two tasks, it waits for retry()
+  std::vector<state::Outcome> unreleased_;  ///< of this process' calls, in log order
+  Report progress_;                         ///< of the current batch
+  std::multimap<Index, Seen> sights_;       ///< see read_at()
+  std::error_code full_;                    ///< as last reported to Events::full
   bool paused_ = false;
   bool failed_ = false;
   bool finishing_ = false;

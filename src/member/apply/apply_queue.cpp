@@ -50,6 +50,7 @@ void ApplyQueue::pass_on(Index stable_index, bool is_waiting) {
     return;
   }
   passed_on_at_ = now;
+  passed_on_ = last;
   const auto end = entries_.begin() + static_cast<std::ptrdiff_t>(count);
   for (auto at = entries_.begin(); at != end; ++at) bytes_ -= at->payload.size();
   applier_.submit({std::make_move_iterator(entries_.begin()), std::make_move_iterator(end)}, batches);

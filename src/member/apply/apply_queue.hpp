@@ -22,12 +22,14 @@ class ApplyQueue {
   void add(std::vector<raft::Entry> committed);
   /// Passes on the entries up to `stable_index`, which this member's own log holds durably. Later entries must wait,
   /// because a checkpoint may make the database durable at any time, and after a crash the log must reach at least as
-  /// far. Unless a caller on this member `is_waiting`, entries may gather for Options::apply_interval, because a page
+  /// far. Unless a caller `is_waiting`, entries may gather for Options::apply_interval, because a page
   /// that many commands change is then written only once.
   void pass_on(Index stable_index, bool is_waiting);
   /// To be called at each tick. `reads` counts the read transactions since the start. A member `is_watched` if it leads
   /// or has a change feed. If it is not, and no read came lately, entries gather for longer while many of them arrive.
   void tick(std::uint64_t reads, bool is_watched);
+  /// The last entry that the applier was given.
+  Index passed_on() const { return passed_on_; }
   /// Drops the entries up to `index`, because an installed snapshot includes them.
   void drop_until(Index index);
   /// Has the waiting entries applied before the member closes. An entry that is first applied after a restart has no
@@ -45,6 +47,7 @@ class ApplyQueue {
   const std::function<void()> due_;
   Queue<raft::Entry> entries_;
   std::size_t bytes_ = 0;  ///< of the payloads of entries_
+  Index passed_on_;
   Duration passed_on_at_{};
   std::uint64_t reads_ = 0;
   Duration used_at_ = loop_.now();  ///< when the application last used the data of this member

@@ -18,11 +18,30 @@ Applying::Applying(const Context& context, Driver& driver, Calls& calls, Applier
     : context_(context),
       driver_(driver),
       agreement_(context.platform.loop, driver.core(), context.options.log_sink, context.data_dir.journal() != nullptr),
+      confirming_(context, driver, agreement_),
       slow_command_(context.options.log_sink),
       applier_(context.platform.loop, context.platform.apply, context.data_dir.store(), calls, context.options,
                with_note_in_log(context.data_dir.log(), std::move(events))),
       // The queue's timer calls this. It holds entries back only while no caller is waiting for them.
-      queue_(context.platform.loop, applier_, context.options, [this] { pass_on(false); }) {}
+      queue_(context.platform.loop, applier_, context.options, [this] { queue_.pass_on(last_runnable(), false); }) {}
+
+Index Applying::last_runnable() const {
+  const Tally& tally = confirming_.tally();
+  Index last = tally.overruled_at() ? Index() : driver_.core().stable_index();
+  for (const Index held : {held_from_, tally.abstains()}) last = held ? std::min(last, held.previous()) : last;
+  return last;
+}
+
+void Applying::end_turn(bool is_waiting) {
+  state::Store& store = context_.data_dir.store();
+  confirming_.end_turn(is_waiting || store.feed().recording());
+  if (const Index released = store.votes().released(); std::exchange(released_, released) != released)
+    applier_.release();
+  // Callers on other members wait for the votes of this one.
+  const raft::Core& core = driver_.core();
+  const bool is_needed = tally().own().voting.is_binding() && core.configuration().is_voter(core.id());
+  queue_.pass_on(last_runnable(), is_waiting || (is_needed && !tally().own().voting.is_only_voter));
+}
 
 void Applying::applied(const Applier::Report& progress) {
   const DigestAt newest{progress.applied_index, progress.digest};
@@ -36,14 +55,20 @@ void Applying::tick() {
   const raft::Core& core = driver_.core();
   state::Store& store = context_.data_dir.store();
   if (const auto marks = agreement_.tick(); context_.peers.consensus) context_.peers.consensus->tell(marks);
+  confirming_.tick();
   queue_.tick(store.reads(), core.role() != Role::follower || store.feed().recording());
   slow_command_.tick(context_.platform.loop.now(), store.running());
   slow_command_.track_backlog(core.commit_index(), store.applied_index());
 }
 
 void Applying::stop(const Error& why) {
-  if (why == Errc::shutting_down) queue_.finish(driver_.core().stable_index());
+  if (why == Errc::shutting_down) queue_.finish(last_runnable());
   queue_.stop();
+}
+
+void Applying::report(Status& status) const {
+  status.command_running = slow_command_.running();
+  confirming_.report(status);
 }
 
 void Applying::report(Metrics& metrics) const {

@@ -9,6 +9,7 @@
 #include "member/apply/applier.hpp"
 #include "member/apply/apply_queue.hpp"
 #include "member/apply/calls.hpp"
+#include "member/apply/confirming.hpp"
 #include "member/apply/slow_command.hpp"
 #include "member/driver/context.hpp"
 #include "member/driver/driver.hpp"
@@ -22,24 +23,34 @@ class Applying {
   Applying(const Context& context, Driver& driver, Calls& calls, Applier::Events events);
 
   Agreement& agreement() { return agreement_; }
+  Confirming& confirming() { return confirming_; }
+  Tally& tally() { return confirming_.tally(); }
   Applier& applier() { return applier_; }
   const Applier& applier() const { return applier_; }
   ApplyQueue& queue() { return queue_; }
 
-  /// Gives the applier the committed entries that are due. See ApplyQueue::pass_on() for `is_waiting`.
-  void pass_on(bool is_waiting) { queue_.pass_on(driver_.core().stable_index(), is_waiting); }
+  /// Counts and sends votes, and gives the applier the committed entries that are due. `is_waiting`: a caller on this member
+  /// waits for an entry.
+  void end_turn(bool is_waiting);
+  /// Applies no entry from this one on. 0 ends that.
+  void hold_from(Index index) { held_from_ = index; }
   /// Tells the log, the core and the other members which entries the database has applied.
   void applied(const Applier::Report& progress);
   void tick();
   void stop(const Error& why);
   bool is_idle() const { return context_.data_dir.store().applied_index() == driver_.core().last_index(); }
-  void report(Status& status) const { status.command_running = slow_command_.running(); }
+  void report(Status& status) const;
   void report(Metrics& metrics) const;
 
  private:
+  Index last_runnable() const;
+
   const Context& context_;
   Driver& driver_;
   Agreement agreement_;
+  Confirming confirming_;
+  Index held_from_;
+  Index released_;  ///< as the applier was last told
   SlowCommand slow_command_;
   Applier applier_;
   ApplyQueue queue_;

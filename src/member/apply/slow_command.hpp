@@ -66,7 +66,7 @@ class SlowCommand {
     long_ones_.write(
         now, sink_, LogLevel::warning,
         "the command {} of entry {} has been running for {:.1f} seconds. All later commands wait until it ends. "
-        "If it never does, kill all members, and make it fail with `flotilla skip {} DIR` or the option skip_entries",
+        "If it never does, make it fail with `flotilla skip {}`",
         seen_->name, seen_->index.value, seconds(now - begun_), state::to_text({seen_->index, seen_->crc}));
   }
   void ended(Duration now) {

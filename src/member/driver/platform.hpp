@@ -6,6 +6,7 @@
 #include <functional>
 
 #include "base/executor.hpp"
+#include "flotilla/error.hpp"
 #include "net/links/mux.hpp"
 #include "net/wire/transport.hpp"
 
@@ -28,6 +29,8 @@ struct Platform {
   net::Mux& mux;
   std::function<std::uint64_t()> wall_clock;  ///< microseconds since the epoch
   std::uint64_t seed = 1;                     ///< for election timeouts and back-offs; different at every start
+  /// Ends the process at once, because a command hangs. If this is empty, the member only stops.
+  std::function<void(const Error& why)> end_process = {};
 };
 
 }  // namespace flotilla::member

@@ -27,16 +27,19 @@ Faults::Faults(const Context& context, Parts parts, std::function<void(const Err
                 .bulk = context.platform.bulk,
                 .driver = driver_,
                 .agreement = parts.applying.agreement(),
+                .tally = parts.applying.tally(),
                 .applier = parts.applying.applier(),
                 .compaction = parts.storage.compaction(),
                 .leadership = parts.leadership,
                 .snapshots = parts.storage.snapshots(),
                 .store = context.data_dir.store(),
                 .peers = context.peers},
-               context.options) {}
+               context.options),
+      skipping_(context, driver_, parts.applying, parts.storage.compaction()) {}
 
 void Faults::start() {
   if (const auto& why = context_.data_dir.needs_copy()) healing_.begin(*why, driver_.core().commit_index());
+  parts_.applying.tally().set_wrong(context_.data_dir.has_wrong_data());
   // No link is up yet, so the other members learn of the fence as soon as they connect.
   if (context_.peers.consensus) context_.peers.consensus->tell_condition(std::nullopt, healing_.reason().has_value());
   parts_.reporting.announcer().diverged(diverged());
@@ -88,6 +91,7 @@ void Faults::tick() {
   if (const auto& refusal = parts_.discovery.second_cluster().rolled_back()) rolled_back(*refusal);
   if (has_stopped()) return;
   healing_.tick();
+  skipping_.tick();
   space_watch_.tick();
   services::Consensus* const consensus = context_.peers.consensus;
   if (consensus) consensus->tell_condition(parts_.storage.space().refusal(), healing_.reason().has_value());

@@ -9,6 +9,7 @@
 #include "member/cluster/cluster_discovery.hpp"
 #include "member/driver/replication.hpp"
 #include "member/faults/healing.hpp"
+#include "member/faults/skipping.hpp"
 #include "member/faults/space_watch.hpp"
 #include "member/leader/leadership.hpp"
 #include "member/report/reporting.hpp"
@@ -54,7 +55,11 @@ class Faults {
   /// Stops this member if the cluster has refused its session, and notes whether it was removed. This is called after
   /// entries were applied or a snapshot was installed.
   void check_applied(const Applier::Report& progress);
-  void installed(const Applier::Report& progress) { healing_.end({progress.applied_index, progress.digest}); }
+  void installed(const Applier::Report& progress) {
+    healing_.end({progress.applied_index, progress.digest});
+    skipping_.tick();
+  }
+  void decided(const state::Decision& decision) { skipping_.decided(decision); }
   void removed(const Error& why);
   void rolled_back(const Error& why);
 
@@ -70,6 +75,7 @@ class Faults {
   const std::function<void(const Error&)> stop_member_;
   SpaceWatch space_watch_;
   Healing healing_;
+  Skipping skipping_;
   // The last values of raft::Core::false_leader() and ahead() that were logged.
   NodeId false_leader_;
   NodeId ahead_;

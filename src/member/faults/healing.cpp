@@ -32,6 +32,7 @@ void Healing::begin(const Error& why, Index at_least, bool outvoted) {
                   why);
   log_line(options_.log_sink, code == Errc::diverged ? LogLevel::error : LogLevel::warning, "{}", reason_->message());
   at_least_ = at_least;
+  if (outvoted) parts_.tally.set_wrong(true);
   const Duration now = parts_.loop.now();
   const bool again = healed_at_ && now - *healed_at_ < relapse_time;
   // Soon after a voter has started with an older program, the leader accepts only commands that this program has. The
@@ -74,22 +75,40 @@ void Healing::verify_if_contested() {
 
 void Healing::tick() {
   FLOTILLA_ASSERT_ON(parts_.loop);
-  if (const auto damage = parts_.store.damage()) replace_damaged(*damage);
+  const auto damage = parts_.store.damage();
+  if (damage) replace_damaged(*damage);
+  if (damage && reason_) parts_.tally.set_wrong(true);
   verify_if_contested();
-  if (!reason_) {
-    const auto difference = parts_.agreement.own_difference();
-    // While a snapshot is installed, the database in use may no longer be the one that differs.
-    if (!difference || parts_.snapshots.is_installing()) return;
+  // While a snapshot is installed, the database in use may no longer be the one that differs.
+  const auto difference =
+      reason_ || parts_.snapshots.is_installing() ? std::nullopt : parts_.agreement.own_difference();
+  if (difference && !parts_.tally.outranks_majority_at(difference->differs)) {
     parts_.store.record_divergence();  // at once, because a command may keep the apply executor busy
     begin(*parts_.agreement.differences(), difference->differs, true);
   }
+  if (reason_ || parts_.tally.overruled_at()) replace_database();
+}
+
+/// A member that is only overruled keeps its database until the copy is there, because a later decision may still choose it.
+void Healing::replace_database() {
   const raft::Core& core = parts_.driver.core();
   if (core.role() == Role::leader) return transfer_leadership();
+  const Tally& tally = parts_.tally;
+  const auto fence = [&] {
+    if (reason_ || tally.abstains()) return;
+    const Index entry = tally.overruled_at();
+    begin(Error(Errc::diverged, fmt::format("the cluster has chosen other data for entry {}", entry.value)), entry);
+  };
+  if (parts_.snapshots.heal_this(fence) || !core.leader_id()) return;
+  // The pause after a relapse must not keep the whole cluster waiting.
+  const auto leader = tally.peers().find(core.leader_id());
+  const bool is_urgent = !reason_ || (leader != tally.peers().end() && leader->second.standing.is_stuck);
   const Duration now = parts_.loop.now();
-  if (parts_.snapshots.heal_this() || !core.leader_id() || now < ask_at_) return;
-  ask_at_ = now + ask_interval;
-  if (parts_.peers.consensus)
-    parts_.peers.consensus->ask_for_copy(core.leader_id(), std::max(at_least_, parts_.store.applied_index()));
+  if ((now < ask_at_ && !is_urgent) || (asked_at_ && now < *asked_at_ + ask_interval)) return;
+  asked_at_ = now;
+  const Index at_least =
+      std::max({at_least_, parts_.store.applied_index(), tally.own().chain.last(), tally.overruled_at()});
+  if (parts_.peers.consensus) parts_.peers.consensus->ask_for_copy(core.leader_id(), at_least);
 }
 
 std::optional<Error> Healing::trouble() const {
@@ -107,12 +126,14 @@ void Healing::transfer_leadership() {
   const Duration now = parts_.loop.now();
   if (now - transferred_at_ < options_.election_timeout) return;
   transferred_at_ = now;
-  parts_.leadership.transfer_to_next([](NodeId) { return true; });
+  parts_.leadership.transfer_to_next([this](NodeId id) { return reason_ || parts_.tally.overrules(id); });
 }
 
 void Healing::end(const DigestAt& copy) {
   FLOTILLA_ASSERT_ON(parts_.loop);
   parts_.agreement.replaced(copy);
+  parts_.tally.set_wrong(false);
+  asked_at_.reset();
   damage_.reset();
   if (!reason_) return;
   const bool diverged = *reason_ == Errc::diverged;

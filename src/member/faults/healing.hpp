@@ -10,6 +10,7 @@
 #include "flotilla/options.hpp"
 #include "member/apply/agreement.hpp"
 #include "member/apply/applier.hpp"
+#include "member/apply/tally.hpp"
 #include "member/driver/driver.hpp"
 #include "member/leader/leadership.hpp"
 #include "member/storage/compaction.hpp"
@@ -26,6 +27,7 @@ class Healing {
     Executor& bulk;
     Driver& driver;
     Agreement& agreement;
+    Tally& tally;
     Applier& applier;
     Compaction& compaction;
     Leadership& leadership;
@@ -57,6 +59,7 @@ class Healing {
   void replace_damaged(const Error& damage);
   /// Verifies the checksums once for each difference that no majority decides. They may show that this member is wrong.
   void verify_if_contested();
+  void replace_database();
   void transfer_leadership();
 
   const Parts parts_;
@@ -64,6 +67,7 @@ class Healing {
   std::optional<Error> reason_;
   Index at_least_;
   Duration ask_at_{};
+  std::optional<Duration> asked_at_;
   Duration transferred_at_{};
   std::optional<Duration> healed_at_;
   Duration pause_{};  ///< before the first request of this healing

@@ -1,1 +1,1 @@
-member_sources += files('faults.cpp', 'healing.cpp', 'space_watch.cpp')
+member_sources += files('faults.cpp', 'healing.cpp', 'skipping.cpp', 'space_watch.cpp')

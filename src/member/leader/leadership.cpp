@@ -157,6 +157,7 @@ void Leadership::transfer_to_next(const std::function<bool(NodeId)>& is_suitable
 ChangeAnswer Leadership::carry_out(const Change& change) {
   FLOTILLA_ASSERT_ON(parts_.loop);
   parts_.driver.schedule();
+  if (change.is_decision()) return parts_.arbiter.carry_out(change);
   using enum Change::Kind;
   const bool may_remove = change.kind == remove || change.kind == replace || change.kind == configure;
   const ChangeAnswer answer = member::carry_out(change, {.core = parts_.driver.core(),

@@ -15,6 +15,7 @@
 #include "member/apply/agreement.hpp"
 #include "member/cluster/second_cluster.hpp"
 #include "member/driver/driver.hpp"
+#include "member/leader/arbiter.hpp"
 #include "member/leader/command_sets.hpp"
 #include "member/leader/membership.hpp"
 #include "member/leader/silent_voters.hpp"
@@ -36,6 +37,7 @@ class Leadership {
     Space& space;
     Timekeeper& timekeeper;
     const Agreement& agreement;
+    Arbiter& arbiter;
     const SecondCluster& second_cluster;
     std::function<bool(std::size_t command_bytes)> find_larger_map;  ///< see Placement
   };
@@ -55,7 +57,7 @@ class Leadership {
   std::vector<services::Refusal> append(std::vector<services::ForwardedCall> calls);
   /// Appends the command of a timer. Returns why it cannot be appended now.
   std::optional<Error> append(SharedBytes timed_command);
-  /// Takes the next step of a change of the members or of the leader (see membership.hpp).
+  /// Takes the next step of a change of the members or of the leader (see membership.hpp), or logs a decision.
   ChangeAnswer carry_out(const Change& change);
   /// Begins a transfer of leadership to a suitable voter. That voter may refuse or lose its election, so each call asks
   /// the next one.

@@ -4,17 +4,19 @@
 
 namespace flotilla::member {
 
-Leading::Leading(const Context& context, Driver& driver, const Agreement& agreement,
-                 const SecondCluster& second_cluster, Space& space)
+Leading::Leading(const Context& context, Driver& driver, Applying& applying, const SecondCluster& second_cluster,
+                 Space& space)
     : context_(context),
       space_(space),
       timekeeper_(context.platform.loop, driver.core(), context.platform.wall_clock, context.options.log_sink),
+      arbiter_({context.platform.loop, driver, applying.confirming(), timekeeper_}, context.options),
       leadership_({.loop = context.platform.loop,
                    .driver = driver,
                    .store = context.data_dir.store(),
                    .space = space,
                    .timekeeper = timekeeper_,
-                   .agreement = agreement,
+                   .agreement = applying.agreement(),
+                   .arbiter = arbiter_,
                    .second_cluster = second_cluster,
                    .find_larger_map = [this](std::size_t bytes) { return placement_.find_larger_map(bytes); }},
                   context.options, context.address),
@@ -32,6 +34,7 @@ Leading::Leading(const Context& context, Driver& driver, const Agreement& agreem
 void Leading::tick(bool has_caught_up) {
   if (timekeeper_.tick() && context_.peers.consensus) context_.peers.consensus->tell_clock();
   leadership_.tick();
+  arbiter_.tick();
   timers_.advance();
   fitness_.tick();
   const bool is_fit =

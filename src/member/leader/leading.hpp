@@ -2,7 +2,7 @@
 #pragma once
 
 #include "flotilla/status.hpp"
-#include "member/apply/agreement.hpp"
+#include "member/apply/applying.hpp"
 #include "member/leader/fitness.hpp"
 #include "member/leader/join_requests.hpp"
 #include "member/leader/leadership.hpp"
@@ -15,7 +15,7 @@ namespace flotilla::member {
 /// Thread: loop.
 class Leading {
  public:
-  Leading(const Context& context, Driver& driver, const Agreement& agreement, const SecondCluster& second_cluster,
+  Leading(const Context& context, Driver& driver, Applying& applying, const SecondCluster& second_cluster,
           Space& space);
 
   Timekeeper& timekeeper() { return timekeeper_; }
@@ -34,6 +34,7 @@ class Leading {
   const Context& context_;
   const Space& space_;
   Timekeeper timekeeper_;
+  Arbiter arbiter_;
   Leadership leadership_;
   Timers timers_;
   JoinRequests join_requests_;

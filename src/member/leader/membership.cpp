@@ -93,7 +93,9 @@ std::vector<MemberInfo> goal_of(const Change& change, std::vector<MemberInfo> me
       put(members, change.members.front());
       break;
     case Kind::configure: return change.members;
-    case Kind::transfer: break;
+    case Kind::transfer:
+    case Kind::decide:
+    case Kind::skip: break;
   }
   return members;
 }

@@ -138,7 +138,8 @@ bool Changes::is_transferred(const Pending& pending, const raft::Core& core) {
 }
 
 bool Changes::is_committed(Pending& pending, const raft::Core& core) {
-  const bool in_force = core.configuration_index() <= core.commit_index() && !core.configuration().joint();
+  const bool in_force = pending.request.change.is_decision() ||
+                        (core.configuration_index() <= core.commit_index() && !core.configuration().joint());
   if (pending.stage == Stage::appended && core.commit_index() >= pending.position.index) {
     if (core.term_at(pending.position.index) == pending.position.term) return in_force;
     pending.stage = Stage::waiting;  // another leader's entry has replaced it

@@ -145,7 +145,8 @@ void Proposals::session_registered() {
   registration_.reset();
 }
 
-void Proposals::tick(Duration now, bool leader_known, std::string_view obstacle) {
+void Proposals::tick(Duration now, bool leader_known, std::string_view obstacle,
+                     const std::optional<Error>& unconfirmed) {
   if (now >= resend_at_) {
     undispatched_.insert(undispatched_.end(), later_.begin(), later_.end());
     later_.clear();
@@ -155,7 +156,13 @@ void Proposals::tick(Duration now, bool leader_known, std::string_view obstacle)
     Call* const call = find(deadlines_.top().second);
     deadlines_.pop();
     if (call == nullptr) continue;
-    if (call->unsettled_copies > 0) {
+    if (call->unsettled_copies > 0 && unconfirmed) {
+      end(*call,
+          Error(Errc::outcome_unknown,
+                "the command was sent, and may still take effect, but it was not confirmed before the deadline: " +
+                    unconfirmed->message(),
+                *unconfirmed));
+    } else if (call->unsettled_copies > 0) {
       end(*call, Error(Errc::outcome_unknown,
                        "the command was sent, but not applied here before the deadline; it may still take effect"));
     } else if (leader_known) {

@@ -51,8 +51,9 @@ class Proposals {
   /// Allows commands to be sent. Before this, only the registration of the session is sent.
   void session_registered();
   /// Ends calls whose deadline has passed, and marks those that were refused for now to be sent again. `obstacle`
-  /// says why no leader is known or can be reached, if that is known.
-  void tick(Duration now, bool leader_known, std::string_view obstacle = {});
+  /// says why no leader is known or can be reached, if that is known. `unconfirmed`: see Status::unconfirmed.
+  void tick(Duration now, bool leader_known, std::string_view obstacle = {},
+            const std::optional<Error>& unconfirmed = {});
   /// Ends all calls: those with an unsettled copy with outcome_unknown, the others with the code of `why`.
   void end_all(const Error& why);
   bool has_undispatched() const { return !undispatched_.empty(); }

@@ -70,7 +70,8 @@ void Reads::applied(Index applied_index) {
   }
 }
 
-void Reads::tick(Duration now, bool leader_known, std::string_view why_no_leader) {
+void Reads::tick(Duration now, bool leader_known, std::string_view why_no_leader,
+                 const std::optional<Error>& unconfirmed) {
   const Error error =
       leader_known ? Error(Errc::timeout, "no majority confirmed the read before its deadline; try again")
                    : Error(Errc::no_leader, fmt::format("no leader was found before the deadline of the read{}{}",
@@ -85,8 +86,10 @@ void Reads::tick(Duration now, bool leader_known, std::string_view why_no_leader
     }
     Barrier late = std::move(at->second);
     at = waiting_.erase(at);
-    end(late,
-        fail(Errc::timeout, "this member did not apply the index in time; it may be far behind, or wait for a repair"));
+    end(late, unconfirmed
+                  ? fail(Errc::timeout, "the read was not confirmed in time: " + unconfirmed->message(), *unconfirmed)
+                  : fail(Errc::timeout,
+                         "this member did not apply the index in time; it may be far behind, or wait for a repair"));
   }
   std::move(unanswered_.begin(), unanswered_.end(), std::back_inserter(gathering_));
   unanswered_.clear();

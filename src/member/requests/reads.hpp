@@ -20,7 +20,8 @@ class Reads {
   struct Barrier {
     Duration deadline{};
     IndexCompletion done;
-    Index at_least;  ///< if not 0, the barrier waits for this index, and needs no read index
+    Index at_least;         ///< if not 0, the barrier waits for this index, and needs no read index
+    bool is_local = false;  ///< the index need not be confirmed
   };
 
   /// `first_id` is random at each start, so that an answer to a read of an earlier run does not match one of this run.
@@ -33,7 +34,9 @@ class Reads {
   void answer(const raft::ReadState& state, Index applied_index);
   void applied(Index applied_index);
   /// Ends barriers whose deadline has passed. Those that no leader confirmed become part of the next request().
-  void tick(Duration now, bool leader_known, std::string_view why_no_leader = {});
+  /// `unconfirmed`: see Status::unconfirmed.
+  void tick(Duration now, bool leader_known, std::string_view why_no_leader = {},
+            const std::optional<Error>& unconfirmed = {});
   void end_all(const Error& error);
   std::size_t size() const;
   bool empty() const { return size() == 0; }

@@ -44,6 +44,11 @@ void Requests::submit(Changes::Request change) {
   }));
 }
 
+void Requests::add(Reads::Barrier barrier) {
+  if (barrier.is_local) return local_reads_.add(std::move(barrier), parts_.store.applied_index());
+  reads_.add(std::move(barrier), released());
+}
+
 void Requests::take() {
   inbox_.take([this](Inbox::Contents& arrived) {
     const Duration now = this->now();
@@ -74,14 +79,15 @@ void Requests::advance() {
   reads_.request(core);
 }
 
-void Requests::tick(const std::string& why_no_leader) {
+void Requests::tick(const std::string& why_no_leader, const std::optional<Error>& unconfirmed) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   const std::optional<Error> cannot_forward = trouble();
   const std::string& obstacle = cannot_forward ? cannot_forward->message() : why_no_leader;
   const Duration now = this->now();
   const bool leader_known = static_cast<bool>(parts_.driver.core().leader_id());
-  proposals_.tick(now, leader_known, obstacle);
-  reads_.tick(now, leader_known, obstacle);
+  proposals_.tick(now, leader_known, obstacle, unconfirmed);
+  reads_.tick(now, leader_known, obstacle, unconfirmed);
+  local_reads_.tick(now, leader_known);
   changes_.tick(now, leader_known);
 }
 
@@ -111,7 +117,8 @@ void Requests::leader_changed() {
 void Requests::applied(const std::vector<std::uint64_t>& ended) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   proposals_.forget(ended);
-  reads_.applied(parts_.store.applied_index());
+  local_reads_.applied(parts_.store.applied_index());
+  confirmed();
 }
 
 void Requests::stop(const Error& why) {
@@ -133,6 +140,7 @@ void Requests::end_all(const Error& why) {
   }
   proposals_.end_all(why_ended_);
   reads_.end_all(why_ended_);
+  local_reads_.end_all(why_ended_);
   changes_.end_all(why_ended_);
 }
 
@@ -142,7 +150,10 @@ void Requests::end_late(Inbox::Contents contents) {
     if (auto done = parts_.calls.take(call.sequence)) (*done)(fail(why_ended_));
   }
   Reads late(0);
-  for (Reads::Barrier& barrier : contents.barriers) late.add(std::move(barrier), parts_.store.applied_index());
+  for (Reads::Barrier& barrier : contents.barriers) {
+    const Index reached = barrier.is_local ? parts_.store.applied_index() : released();
+    late.add(std::move(barrier), reached);
+  }
   late.end_all(why_ended_);
   for (const Inbox::Request& request : contents.others) request(&why_ended_);
 }

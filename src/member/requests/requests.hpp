@@ -2,6 +2,7 @@
 // has a result, even if the leader is lost.
 #pragma once
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -16,6 +17,7 @@
 #include "member/requests/proposals.hpp"
 #include "member/requests/reads.hpp"
 #include "services/forwarding.hpp"
+#include "state/apply/own_votes.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::member {
@@ -45,7 +47,8 @@ class Requests {
   void loop_ended() { inbox_.loop_ended(); }
   /// Passes the waiting requests on: to the core, or to the member that leads.
   void advance();
-  void tick(const std::string& why_no_leader);
+  /// `unconfirmed`: see Status::unconfirmed.
+  void tick(const std::string& why_no_leader, const std::optional<Error>& unconfirmed);
   /// Refuses new requests with `why`, and ends all others.
   void stop(const Error& why);
   bool is_idle() const { return !is_waiting() && !has_changes(); }
@@ -60,13 +63,15 @@ class Requests {
   /// Sends all calls again, because copies that were sent over the previous link to the leader may be lost.
   void dispatch_again() { proposals_.dispatch_again(); }
   void leader_changed();
-  void answer(const raft::ReadState& read) { reads_.answer(read, parts_.store.applied_index()); }
+  void answer(const raft::ReadState& read) { reads_.answer(read, released()); }
   void applied(const std::vector<std::uint64_t>& ended);
+  /// Ends the barriers whose entries have been confirmed since.
+  void confirmed() { reads_.applied(released()); }
   bool has_changes() const { return !changes_.empty(); }
   /// Sends the requests for changes that are due, and ends the changes that have taken effect.
   void advance_changes() { changes_.advance(parts_.driver.core(), now()); }
   /// Whether a caller waits for something to be applied here.
-  bool is_waiting() const { return !proposals_.empty() || !reads_.empty(); }
+  bool is_waiting() const { return !proposals_.empty() || !reads_.empty() || !local_reads_.empty(); }
 
   /// The cluster has removed this member. Requests for this removal end with success.
   void end_removed() { changes_.end_removed(); }
@@ -85,7 +90,8 @@ class Requests {
   }
   void take();
   void end_all(const Error& why);
-  void add(Reads::Barrier barrier) { reads_.add(std::move(barrier), parts_.store.applied_index()); }
+  Index released() const { return std::min(parts_.store.votes().released(), parts_.store.applied_index()); }
+  void add(Reads::Barrier barrier);
   Changes make_changes();
   void end_late(Inbox::Contents contents);
 
@@ -94,6 +100,7 @@ class Requests {
   Inbox inbox_;
   Proposals proposals_;
   Reads reads_;
+  Reads local_reads_{0};  ///< see Reads::Barrier::is_local
   Changes changes_;
   Leader dispatched_to_;  ///< the leader to which the pending calls were last sent
   Histogram queue_;

@@ -32,7 +32,8 @@ Snapshots::Snapshots(const Context& context, Parts parts, Installed installed)
                                     core.snapshot_sent(id, meta);
                                   }),
                                   .failed = with_core([](raft::Core& core, NodeId id) { core.snapshot_failed(id); }),
-                                  .damaged = [this](const Error& error) { parts_.store.record_damage(error); }});
+                                  .damaged = [this](const Error& error) { parts_.store.record_damage(error); },
+                                  .backing = [this](NodeId id) { return parts_.tally.backing_for(id); }});
   const auto may_be_leader = [this](NodeId id) {
     const raft::Core& core = parts_.driver.core();
     if (core.leader_id()) return core.leader_id() == id;
@@ -78,15 +79,33 @@ void Snapshots::sent(NodeId receiver, const raft::SnapshotMeta& meta) {
 
 void Snapshots::install(const raft::SnapshotOffer& offer) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
-  auto received = receiver_ ? receiver_->take(offer.index) : std::nullopt;
-  if (!received) return parts_.driver.core().snapshot_refused();
-  install_taken(*received);
+  const bool is_there = receiver_ && receiver_->complete() >= offer.index;
+  if (!is_there || !take_and_install({})) parts_.driver.core().snapshot_refused();
 }
 
-void Snapshots::install_taken(const state::Applied& received) {
-  parts_.applier.install(parts_.directory, received, [this, received](Result<Applier::Report> progress) {
-    installed(received, std::move(progress));
-  });
+/// Returns false, and drops the complete snapshot, if it would replace a vote on which a caller may rely.
+bool Snapshots::take_and_install(const std::function<void()>& installing) {
+  const std::optional<services::Backing> backing = receiver_->backing();
+  const state::Applied received = receiver_->take({}).value();
+  parts_.tally.count();
+  const auto last_vote = parts_.tally.may_replace(backing, received.index);
+  if (!last_vote) {
+    receiver_->release();
+    failures_.write(
+        context_.platform.loop.now(), context_.options.log_sink, LogLevel::warning,
+        "the snapshot that ends at entry {} was not installed, because it may contradict an answer that this "
+        "member has confirmed",
+        received.index.value);
+    return false;
+  }
+  if (installing) installing();
+  parts_.tally.set_installing(true);
+  const Index confirmed = backing ? std::min(backing->confirmed, received.index) : Index();
+  parts_.applier.install(parts_.directory, received, *last_vote,
+                         [this, received, confirmed](Result<Applier::Report> progress) {
+                           installed(received, confirmed, std::move(progress));
+                         });
+  return true;
 }
 
 void Snapshots::heal(NodeId receiver, Index at_least) {
@@ -105,7 +124,7 @@ void Snapshots::fence() {
   if (sender_) sender_->end_all("the data of this member is wrong");
 }
 
-bool Snapshots::heal_this() {
+bool Snapshots::heal_this(const std::function<void()>& installing) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   if (!receiver_ || (receiver_->busy() && !receiver_->has_stalled())) return true;
   const auto complete = receiver_->complete();
@@ -114,19 +133,17 @@ bool Snapshots::heal_this() {
   // Entries that the log has must be durable before the database includes them. A copy that ends after the log replaces it,
   // like any snapshot. The log could not catch up, because a member that applies nothing takes only so many entries.
   if (*complete <= facts.last_index && *complete > std::min(facts.delivered_index, facts.stable_index)) return true;
-  const auto received = receiver_->take(*complete);
-  FLOTILLA_ASSERT(received);
-  install_taken(*received);
-  return true;
+  return take_and_install(installing);
 }
 
-void Snapshots::installed(const state::Applied& received, Result<Applier::Report> progress) {
+void Snapshots::installed(const state::Applied& received, Index confirmed, Result<Applier::Report> progress) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   if (progress) {
     parts_.compaction.abort(Error(Errc::stopped, "a snapshot has replaced the database, so no compaction is needed"));
   }
   if (!receiver_) return;  // this member has stopped
   receiver_->release();
+  parts_.tally.set_installing(false);
   raft::Core& core = parts_.driver.core();
   parts_.driver.schedule();
   if (!progress) {
@@ -149,6 +166,7 @@ void Snapshots::installed(const state::Applied& received, Result<Applier::Report
   }
   core.applied(std::min(received.index, core.facts().delivered_index));
   on_installed_(*progress);
+  parts_.tally.confirm(confirmed);
 }
 
 std::optional<services::SnapshotSender::Receiver> Snapshots::receiver_of(NodeId id) const {

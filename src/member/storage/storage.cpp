@@ -50,6 +50,7 @@ Storage::Storage(const Context& context, Replication& replication, Applying& app
                  {.driver = driver_,
                   .applier = applying.applier(),
                   .apply_queue = applying.queue(),
+                  .tally = applying.tally(),
                   .compaction = compaction_,
                   .store = context.data_dir.store(),
                   .directory = context.data_dir.directory(),

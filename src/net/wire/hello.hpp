@@ -12,7 +12,7 @@
 namespace flotilla::net {
 
 inline constexpr std::uint16_t protocol_version_min = 7;
-inline constexpr std::uint16_t protocol_version_max = 9;
+inline constexpr std::uint16_t protocol_version_max = 10;
 /// From this version on, errors travel with their causes.
 inline constexpr std::uint16_t causes_version = 9;
 inline constexpr std::size_t hello_header_bytes = 4 + 2 + 2 + 4 + 4;

@@ -27,6 +27,7 @@
 #include "state/rows/rows.hpp"
 #include "state/rows/timers.hpp"
 #include "state/tables/references.hpp"
+#include "state/values/decision.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -89,6 +90,7 @@ Batch::Batch(BatchTxn::Open txn, const Parts& parts, const Applied& before)
   state_.record_to(parts.changes);
   if (parts.effects != nullptr) parts.effects->clear();
   if (parts.call_results != nullptr) parts.call_results->clear();
+  parts.votes.clear();
   state_.record_effects_to(parts.effects);
   parts.requests.record_to(parts.effects);
   state_.checksums().follow(parts.database.passed_keys());
@@ -128,6 +130,7 @@ Result<BatchStep> Batch::run(std::span<const raft::Entry> entries) {
     FLOTILLA_ASSERT(entry.index == applied_.index.next());
     FLOTILLA_ASSERT(entry.term >= applied_.term);
     effect_ = {};
+    result_hash_ = 0;
     stored_result_ = nullptr;
     stored_caveat_ = {};
     if (parts_.effects != nullptr) parts_.effects->begin_entry();
@@ -155,6 +158,7 @@ void Batch::ran(const raft::Entry& entry) {
   // Members were converted at different entries of 0.1.0. They can only agree if the digest begins after the last one.
   applied_.digest = entry.is_of_0_1() ? 0 : next_digest(applied_.digest, entry.index, effect_);
   if (parts_.changes != nullptr) digests_.push_back(applied_.digest);
+  parts_.votes.push_back({applied_.digest, result_hash_, entry.type == raft::EntryType::command});
   bool new_period = applied_.time / second != before / second;
   if (parts_.effects != nullptr)
     parts_.effects->end_entry({entry.term, applied_.time, applied_.digest, effect_.code, entry.is_of_0_1()});
@@ -169,6 +173,7 @@ Result<BatchStep> Batch::run_entry(const raft::Entry& entry) {
     case raft::EntryType::noop:
       // The first entry of a term does not sweep. Reads wait for it, so it must fit even when space is short.
       if (entry.term == applied_.term && !parts_.earlier_runs.sweep_failed) ++sweeps_;
+      if (!parts_.redoes) apply_decision(entry);
       return BatchStep::done;
     case raft::EntryType::command: return apply_command(entry);
     case raft::EntryType::configuration: return apply_configuration(entry).map([] { return BatchStep::done; });
@@ -197,6 +202,21 @@ Result<void> Batch::apply_session(const raft::Entry& entry) {
   answer({payload->session, 0}, entry, parts_.sessions.open(*payload));
   record(EffectOp::Kind::session, {}, entry.payload.view());
   return {};
+}
+
+/// The members act on a decision as soon as it is committed. The row is for those that start later, or get a snapshot.
+void Batch::apply_decision(const raft::Entry& entry) {
+  auto decision = decision_in(entry);
+  if (!decision || decision->kind == Decision::Kind::abstain) return;
+  applied_.decided = std::make_shared<const Decided>(Decided::after(applied_.decided.get(), std::move(*decision)));
+  decided_changed_ = true;
+}
+
+bool Batch::has_crashed_members(const CommandPayload& call) const {
+  return applied_.decided != nullptr && std::ranges::any_of(applied_.decided->inputs, [&](const CrashingInput& input) {
+           return input.command == call.name && input.has_crashed(parts_.voter_shapes.programs().builds()) &&
+                  input.hash == hash_of_input(call.name, call.args);
+         });
 }
 
 void Batch::answer(const CallId& call, const raft::Entry& entry, Result<Bytes> result) {
@@ -251,6 +271,8 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
   if (!*refusal && parts_.safeguards.skipped.contains(id_of(entry))) {
     return execute(*command, entry, skipped_error(payload.name, entry.index));
   }
+  if (!*refusal && has_crashed_members(payload))
+    return execute(*command, entry, crashing_input_error(payload.name, entry.index));
   return too_early ? finish(entry, {fail(**refusal)}) : execute(*command, entry, *refusal);
 }
 
@@ -305,9 +327,17 @@ BatchStep Batch::finish(const raft::Entry& entry, Ending ending) {
     answer(call, entry, parts_.sessions.refuse_full(call));
   } else {
     stored_result_ = parts_.sessions.store(call, ending.result, ending.replicated_text, ending.is_kept_whole);
+    hash_result();
     answer(call, entry, std::move(ending.result));
   }
   return BatchStep::done;
+}
+
+/// Only a retry can contradict a result. It needs a request id, and gets the result only if that was small enough to be kept.
+void Batch::hash_result() {
+  if (stored_result_ == nullptr || stored_result_->code != 0 || !is_named(parts_.command)) return;
+  const std::string& bytes = stored_result_->bytes;
+  result_hash_ = static_cast<std::uint32_t>(XXH3_64bits(bytes.data(), bytes.size())) | 1;
 }
 
 /// Removes the row of the timer whose command runs next, even if the command then fails. Returns LMDB's code;
@@ -489,6 +519,7 @@ Result<void> Batch::write_rows() {
     code = rows.put(configuration_key, raft::encode(applied_.configuration));
   }
   if (code == 0 && versions_changed_) code = rows.put(versions_key, encode(*applied_.versions));
+  if (code == 0 && decided_changed_) code = rows.put(decided_key, encode(*applied_.decided));
   if (code != 0) return fail(lmdb::error_of(code, "record what was applied"));
   return {};
 }

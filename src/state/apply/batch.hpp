@@ -30,6 +30,7 @@
 #include "state/values/digest.hpp"
 #include "state/values/event_list.hpp"
 #include "state/values/payload.hpp"
+#include "state/values/votes.hpp"
 
 namespace flotilla::state {
 
@@ -89,6 +90,7 @@ class Batch {
     EventList* changes;         ///< gets what the batch changes; nullptr: nobody wants to know
     EffectRecorder* effects;    ///< the same for the journal and the redo log
     std::string* call_results;  ///< see append_call_result(); nullptr without a redo log
+    std::vector<Vote>& votes;   ///< gets one for each entry
     bool has_journal;
     bool redoes;                          ///< see Store::redo_effects()
     std::span<const RedoRecord> records;  ///< see Store::redo(); from the first entry of the batch on
@@ -117,11 +119,14 @@ class Batch {
   Result<BatchStep> run_entry(const raft::Entry& entry);
   Result<void> apply_configuration(const raft::Entry& entry);
   Result<void> apply_session(const raft::Entry& entry);
+  void apply_decision(const raft::Entry& entry);
+  bool has_crashed_members(const CommandPayload& call) const;
   void ran(const raft::Entry& entry);
   void answer(const CallId& call, const raft::Entry& entry, Result<Bytes> result);
   Result<BatchStep> apply_command(const raft::Entry& entry);
   Result<BatchStep> execute(const CommandFn& command, const raft::Entry& entry, const std::optional<Error>& refusal);
   BatchStep finish(const raft::Entry& entry, Ending ending);
+  void hash_result();
   int end_timer(std::string_view id);
   int keep_timer();
   void note_version(std::string_view command, const VersionInUse& newest);
@@ -150,6 +155,8 @@ class Batch {
   Applied applied_;
   bool configuration_changed_ = false;
   bool versions_changed_ = false;
+  bool decided_changed_ = false;
+  std::uint32_t result_hash_ = 0;                ///< see Vote; of the entry that runs
   Effect effect_;                                ///< of the entry that runs
   const StoredResult* stored_result_ = nullptr;  ///< what that entry has added to its session
   std::string_view stored_caveat_;

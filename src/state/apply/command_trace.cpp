@@ -67,8 +67,17 @@ std::optional<UnfinishedCommand> CommandTrace::read_running(files::FileSystem& f
   return running == read_trace(files, path).running ? running : std::nullopt;
 }
 
+CommandTrace::Origin CommandTrace::read_origin(files::FileSystem& files, const std::string& path) {
+  const auto file = files.open(path, files::FileSystem::Mode::read);
+  const std::string bytes = file ? (*file)->read_at(trace_bytes, 3 * sizeof(std::uint64_t)).value_or("") : "";
+  Decoder in(bytes);
+  const Origin origin{.boot = in.u64(), .build = in.u64(), .inherited = Index{in.u64()}};
+  return in.ok() ? origin : Origin();
+}
+
 Result<std::shared_ptr<CommandTrace>> CommandTrace::open(files::FileSystem& files, const std::string& path,
-                                                         const std::optional<UnfinishedCommand>& unfinished) {
+                                                         const std::optional<UnfinishedCommand>& unfinished,
+                                                         const Origin& origin) {
   static_assert(sizeof(Slots) == trace_bytes && sizeof(Slot::name) == traced_name_bytes);
   const auto file = files::open_or_create(files, path);
   if (!file) return fail(file.error());
@@ -77,6 +86,7 @@ Result<std::shared_ptr<CommandTrace>> CommandTrace::open(files::FileSystem& file
   out.raw(trace_magic).u32(trace_version).u32(unfinished ? unfinished->runs : 0);
   encode_slot(out, std::nullopt);
   encode_slot(out, unfinished);
+  out.u64(origin.boot).u64(origin.build).u64(origin.inherited.value);
   // The bytes are written before they are mapped. On a full disk, this write fails with an error, whereas a store into
   // a mapped page without disk space would kill the process.
   if (auto written = (*file)->write_at(0, bytes); !written) return fail(written.error());

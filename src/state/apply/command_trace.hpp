@@ -27,8 +27,8 @@ struct UnfinishedCommand {
 };
 
 /// The file is memory-mapped, so a command costs a few stores and no system call. The kernel keeps these stores however
-/// the process ends. The file is never synced, and may be stale after a power loss. It therefore only informs the
-/// operator, and no decision depends on it. Thread: apply.
+/// the process ends. The file is never synced, and may be stale after a power loss, so it names the boot that wrote it.
+/// Thread: apply.
 class CommandTrace {
  public:
   /// For a stopped member, returns the command in which its last run ended. If that run ended outside of any command,
@@ -38,10 +38,20 @@ class CommandTrace {
   /// For a running member, returns the command that it is executing at this moment.
   static std::optional<UnfinishedCommand> read_running(files::FileSystem& files, const std::string& path);
 
+  /// The circumstances in which the runs of a trace took place.
+  struct Origin {
+    std::uint64_t boot = 0;   ///< identifies a boot of the machine; 0 if that is unknown
+    std::uint64_t build = 0;  ///< see build_id()
+    Index inherited;          ///< the log had the entries up to here before that boot
+  };
+  /// All fields are 0 if the file is missing, or if only an earlier release has written it.
+  static Origin read_origin(files::FileSystem& files, const std::string& path);
+
   /// Begins the trace of a new run, which remembers `unfinished` until that command returns. Creates the file if
   /// necessary. Requires: `files` is the real file system, because a simulated file cannot be mapped.
   static Result<std::shared_ptr<CommandTrace>> open(files::FileSystem& files, const std::string& path,
-                                                    const std::optional<UnfinishedCommand>& unfinished);
+                                                    const std::optional<UnfinishedCommand>& unfinished,
+                                                    const Origin& origin);
   ~CommandTrace();
   CommandTrace(const CommandTrace&) = delete;
   CommandTrace& operator=(const CommandTrace&) = delete;

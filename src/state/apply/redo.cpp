@@ -43,8 +43,9 @@ Result<BatchStep> Batch::redo_call(const raft::Entry& entry, const RedoRecord& r
   const bool is_new_call = !parts_.sessions.admit(call) && call.call.session != 0;
   if (record.result_code && !is_new_call) return record_mismatch(entry);
   if (record.result_code) {
-    parts_.sessions.store(call.call.session,
-                          {call.call.sequence, *record.result_code, std::string(record.result_bytes)});
+    stored_result_ = parts_.sessions.store(call.call.session,
+                                           {call.call.sequence, *record.result_code, std::string(record.result_bytes)});
+    hash_result();
   } else if (is_new_call && effect_.code == static_cast<std::uint16_t>(Errc::session_full)) {
     static_cast<void>(parts_.sessions.refuse_full(call.call));
   }

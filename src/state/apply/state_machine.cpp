@@ -33,7 +33,9 @@ bool can_run_again(const Error& error) {
 
 StateMachine::StateMachine(const Commands& commands, std::shared_ptr<const ProgramNotes> notes, const LogSink& log_sink,
                            Feed& feed)
-    : commands_(commands), log_sink_(log_sink), feed_(feed), voter_shapes_(std::move(notes), log_sink) {}
+    : commands_(commands), log_sink_(log_sink), feed_(feed), voter_shapes_(std::move(notes), log_sink) {
+  feed_.follow(votes_);
+}
 
 void StateMachine::use(Applied applied, Sessions sessions) {
   FLOTILLA_ASSERT(applied.index >= applied_.index);
@@ -42,8 +44,15 @@ void StateMachine::use(Applied applied, Sessions sessions) {
   sessions_ = std::move(sessions);
   requests_ = {};
   deferred_work_.early_timers.clear();
-  publish_applied();
   publish_nodes();
+  votes_.use({applied_.index, applied_.digest}, voting_);
+  publish_applied();
+}
+
+void StateMachine::vote_as(NodeId self) {
+  self_ = self;
+  publish_nodes();
+  votes_.use({applied_.index, applied_.digest}, voting_);
 }
 
 void StateMachine::adopt(StateMachine& other) {
@@ -120,7 +129,7 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
     Batch batch(std::move(*txn),
                 {database, commands_, log_sink_, sessions_, voter_shapes_, requests_, replay_check_, earlier_runs_,
                  command_, running_, safeguards_, deferred_work_, feed_.recording() ? &changes_ : nullptr,
-                 sink_ != nullptr || appends ? &effects_ : nullptr, appends ? &call_results_ : nullptr,
+                 sink_ != nullptr || appends ? &effects_ : nullptr, appends ? &call_results_ : nullptr, batch_votes_,
                  sink_ != nullptr, redoes_, records_},
                 applied_);
     const auto ran = batch.run_and_commit(entries);
@@ -170,6 +179,8 @@ void StateMachine::committed(Environment& env, Batch& batch) {
   // While batches are buffered, a flush may be extending the file.
   if (!batch.is_buffered() && batch.large_value_bytes() < mostly_large_bytes) env.extend();
   const bool nodes_changed = sessions_.nodes_changed() || batch.applied().versions != applied_.versions;
+  const bool voting_changed = batch.applied().decided != applied_.decided ||
+                              batch.applied().configuration_index != applied_.configuration_index;
   sessions_.committed();
   constexpr std::uint64_t minute = 60'000'000;
   if (nodes_changed || batch.changed_tables() || batch.applied().time / minute != applied_.time / minute)
@@ -177,7 +188,8 @@ void StateMachine::committed(Environment& env, Batch& batch) {
   FLOTILLA_ASSERT(batch.applied().index > applied_.index);
   milestones_.insert(milestones_.end(), batch.milestones().begin(), batch.milestones().end());
   applied_ = std::move(batch.applied());
-  if (nodes_changed) publish_nodes();
+  if (nodes_changed || voting_changed) publish_nodes();
+  votes_.add(batch_votes_, voting_);
   publish_applied();
   feed_.committed(changes_, applied_.index, batch.digests());
 }
@@ -222,6 +234,8 @@ void StateMachine::publish_applied() {
 void StateMachine::publish_nodes() {
   auto nodes = std::make_shared<Nodes>(sessions_.nodes());
   nodes->versions = applied_.versions;
+  nodes->decided = applied_.decided;
+  voting_ = Voting::of(applied_.configuration, *nodes, self_);
   const std::lock_guard lock(nodes_mutex_);
   nodes_ = std::move(nodes);
 }

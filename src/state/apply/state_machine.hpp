@@ -17,6 +17,7 @@
 #include "state/apply/batch.hpp"
 #include "state/apply/feed.hpp"
 #include "state/apply/hints.hpp"
+#include "state/apply/own_votes.hpp"
 #include "state/apply/replay_check.hpp"
 #include "state/rows/requests.hpp"
 #include "state/rows/sessions.hpp"
@@ -42,6 +43,9 @@ class StateMachine {
   void keep_redo_log(std::shared_ptr<RedoLog> redo_log) noexcept { redo_log_ = std::move(redo_log); }
   /// nullptr if there is none. Thread: any, after keep_redo_log().
   RedoLog* redo_log() const noexcept { return redo_log_.get(); }
+  void vote_as(NodeId self);
+  /// Thread: any.
+  OwnVotes& votes() noexcept { return votes_; }
   void redo_effects() noexcept { redoes_ = true; }
   /// Continues with another database, which includes the log up to `applied`.
   void use(Applied applied, Sessions sessions);
@@ -104,6 +108,9 @@ class StateMachine {
   Requests requests_;
   mutable std::mutex nodes_mutex_;
   std::shared_ptr<const Nodes> nodes_;  // guarded by nodes_mutex_; as of the last commit
+  NodeId self_;
+  Voting voting_;  ///< as of the last commit
+  OwnVotes votes_;
   std::uint64_t commits_ = 0;
   Durability durability_ = Durability::every_commit;
   std::optional<Error> fault_;
@@ -119,6 +126,7 @@ class StateMachine {
   EventList changes_;
   EffectRecorder effects_;
   std::string call_results_;
+  std::vector<Vote> batch_votes_;
   std::span<const RedoRecord> records_;  ///< of the entries after `applied_`
   RunningNow running_;
 };

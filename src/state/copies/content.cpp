@@ -35,7 +35,7 @@ constexpr std::uint64_t txn_id_max = ~std::uint64_t{0} / 2;
 enum class Kind : std::uint8_t { free_pages, tables, plain, sorted_duplicates, values };
 
 /// Whether a row of the reserved table is well-formed (see FORMAT.md). Each new kind of row must be added here.
-/// read_applied() checks the rows `format`, `applied`, `configuration` and `versions`.
+/// read_applied() checks the rows `format`, `applied`, `configuration`, `versions` and `decided`.
 bool is_sound_row(std::string_view key, std::string_view value) {
   if (key.starts_with(session_prefix)) return id_of_key(key, session_prefix) && decode_session_row(value);
   if (key.starts_with(node_prefix)) return id_of_key(key, node_prefix) && decode_node(value);

@@ -8,6 +8,7 @@
 #include "base/codec.hpp"
 #include "base/crc32c.hpp"
 #include "state/lmdb/writes.hpp"
+#include "state/values/decision.hpp"
 #include "state/values/payload.hpp"
 #include "state/values/stored_schema.hpp"
 
@@ -261,6 +262,14 @@ Result<Applied> read_applied(const GetRow& get) {
     applied.versions = std::make_shared<const VersionsInUse>(std::move(*versions));
   } else if (code != MDB_NOTFOUND) {
     return fail(lmdb::error_of(code, "read the versions row"));
+  }
+  code = get(decided_key, bytes);
+  if (code == 0) {
+    auto decided = decode_decided(bytes);
+    if (!decided) return fail(Errc::damaged, "the row of the decisions is malformed");
+    applied.decided = std::make_shared<const Decided>(std::move(*decided));
+  } else if (code != MDB_NOTFOUND) {
+    return fail(lmdb::error_of(code, "read the row of the decisions"));
   }
   return applied;
 }

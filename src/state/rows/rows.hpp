@@ -32,6 +32,7 @@ inline constexpr std::string_view format_key = "format";
 inline constexpr std::string_view applied_key = "applied";
 inline constexpr std::string_view configuration_key = "configuration";
 inline constexpr std::string_view versions_key = "versions";
+inline constexpr std::string_view decided_key = "decided";
 inline constexpr std::string_view table_prefix = "table/";
 inline constexpr std::string_view session_prefix = "session/";
 inline constexpr std::string_view node_prefix = "node/";
@@ -152,7 +153,7 @@ class Rows {
 /// Finds a row. Returns MDB_NOTFOUND if it does not exist.
 using GetRow = std::function<int(std::string_view key, std::string_view& value)>;
 
-/// Reads the rows `format`, `applied`, `configuration` and `versions`. Errors: version_unsupported, damaged, or an error of LMDB.
+/// Reads the rows `format`, `applied`, `configuration`, `versions` and `decided`. Errors: version_unsupported, damaged, or an error of LMDB.
 Result<Applied> read_applied(const GetRow& get);
 inline Result<Applied> read_applied(const Rows& rows) {
   return read_applied([&](std::string_view key, std::string_view& value) { return rows.get(key, value); });

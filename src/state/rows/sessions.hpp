@@ -71,6 +71,7 @@ struct Nodes {
   std::map<NodeId, std::vector<std::string>> commands;  ///< labels of the commands that each member has, sorted
   std::shared_ptr<const VersionsInUse> versions;        ///< see Applied
   std::map<NodeId, Shapes> shapes = {};                 ///< for the same members as `commands`
+  std::shared_ptr<const Decided> decided = nullptr;     ///< see Applied
 };
 
 class Sessions {

@@ -6,6 +6,7 @@
 
 #include "base/command_label.hpp"
 #include "base/log_sink.hpp"
+#include "state/values/run_notes.hpp"
 
 namespace flotilla::state {
 
@@ -22,6 +23,7 @@ void VoterShapes::update(const Commands& own, const Sessions& sessions, const Ap
     for (const auto& [label, text] : own_shapes) recorded[label];  // a command that no voter types accepts any bytes
   }
   recorded.erase("");  // the notes
+  recorded.erase(std::string(RunNotes::label));
   programs_ = Programs(voters, own_notes_);
   warn_of_platforms();
   differing_.clear();

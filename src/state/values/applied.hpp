@@ -25,6 +25,8 @@ struct VersionInUse {
 /// By the name of the command. Commands whose version never changed are missing: they use version 1.
 using VersionsInUse = std::map<std::string, VersionInUse, std::less<>>;
 
+struct Decided;
+
 inline constexpr std::uint64_t no_timer = std::numeric_limits<std::uint64_t>::max();
 
 /// Each LMDB transaction changes this together with the data, so the two always match.
@@ -37,6 +39,7 @@ struct Applied {
   std::uint64_t digest = 0;           ///< what the commands up to `index` did (digest.hpp)
   std::shared_ptr<const VersionsInUse> versions = nullptr;  ///< nullptr: no command has ever changed its version
   std::uint64_t next_timer = no_timer;                      ///< when the first timer is due, in log time
+  std::shared_ptr<const Decided> decided = nullptr;         ///< nullptr: the log has never had a decision
 };
 
 }  // namespace flotilla::state

@@ -9,6 +9,7 @@
 #include "base/command_label.hpp"
 #include "base/declarations.hpp"
 #include "flotilla/encoding.hpp"
+#include "state/values/run_notes.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -105,6 +106,7 @@ Programs::Programs(const std::vector<const Shapes*>& members, std::shared_ptr<co
     : are_all_known_(!members.empty()) {
   if (own) own_ = std::move(own);
   for (const Shapes* shapes : members) {
+    if (const auto run = RunNotes::in(*shapes)) builds_.push_back(run->build);
     std::optional<ProgramNotes> notes = ProgramNotes::in(*shapes);
     if (!notes) {
       const auto tables = shapes->find(schema_command);
@@ -115,6 +117,7 @@ Programs::Programs(const std::vector<const Shapes*>& members, std::shared_ptr<co
       known_.push_back(std::move(*notes));
     }
   }
+  if (builds_.size() != members.size()) builds_.clear();
   compare_members();
   compare_own();
 }

@@ -63,6 +63,10 @@ class Programs {
   const std::vector<ProgramNotes>& known() const { return known_; }
   /// Whether there are members, and each has recorded notes.
   bool are_all_known() const { return are_all_known_; }
+  /// Whether there are members, and each runs release 1.3 or a later one.
+  bool are_all_upgraded() const { return !builds_.empty(); }
+  /// The builds that they run. Empty unless are_all_upgraded().
+  const std::vector<std::uint64_t>& builds() const { return builds_; }
   /// Whether all members have recorded notes, and none of them declares the same tables as this member.
   bool all_differ_from_own() const { return are_all_known_ && same_as_own_ == 0; }
   /// Whether some member declares other tables than this member.
@@ -90,6 +94,7 @@ class Programs {
 
   std::shared_ptr<const ProgramNotes> own_ = std::make_shared<const ProgramNotes>();
   std::vector<ProgramNotes> known_;
+  std::vector<std::uint64_t> builds_;
   bool are_all_known_ = false;
   bool has_differing_old_member_ = false;  ///< a member without notes declares other tables
   std::size_t same_as_own_ = 0;            ///< how many of known_ declare the same tables as this member

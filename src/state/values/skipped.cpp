@@ -34,10 +34,19 @@ Result<EntryId> parse_entry_id(std::string_view text) {
 
 Error skipped_error(std::string_view command, Index index) {
   return {Errc::command_failed,
-          fmt::format("the command {} of entry {} had no effect: an operator has skipped it, because it stopped the "
-                      "members. Do not call it again with the same arguments",
+          fmt::format("the command {} of entry {} had no effect: it was skipped, because it has crashed or hung the "
+                      "members. Correct the command before you call it again with the same arguments",
                       command, index.value),
           detail::Cause::skipped_entry};
+}
+
+Error crashing_input_error(std::string_view command, Index index) {
+  return {
+      Errc::command_failed,
+      fmt::format("the command {} of entry {} had no effect: it was skipped, because the same arguments have crashed "
+                  "or hung the members. They are refused until all voters run another build",
+                  command, index.value),
+      detail::Cause::skipped_entry};
 }
 
 }  // namespace flotilla::state

@@ -133,7 +133,8 @@ TEST_CASE("an installed snapshot ends exactly the calls that it includes, with t
   Applier applier(loop, loop, *store, calls, batches,
                   {.applied = [](Applier::Report) {}, .failed = [](const Error& error) { FAIL(error.message()); }});
   std::optional<Applier::Report> progress;
-  applier.install(directory, received, [&](Result<Applier::Report> done) { progress = std::move(done.value()); });
+  applier.install(directory, received, received.index,
+                  [&](Result<Applier::Report> done) { progress = std::move(done.value()); });
   scheduler.run_for(std::chrono::seconds(1));
   REQUIRE(progress);
   CHECK(progress->applied_index == Index{4});

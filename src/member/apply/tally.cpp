@@ -1,0 +1,231 @@
+#include "member/apply/tally.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "base/log_sink.hpp"
+#include "raft/quorum.hpp"
+
+namespace flotilla::member {
+namespace {
+
+constexpr Index every_index{std::numeric_limits<std::uint64_t>::max()};
+
+bool settles(const std::optional<state::Decision>& decision) {
+  return decision && decision->kind != state::Decision::Kind::reopen;
+}
+
+bool have_same_voters(const raft::Configuration& one, const raft::Configuration& other) {
+  const auto are_voters_of = [](const raft::Configuration& some, const raft::Configuration& all) {
+    return std::ranges::all_of(some.members,
+                               [&](const MemberInfo& line) { return !line.voter || all.is_voter(line.id); });
+  };
+  return !one.joint() && !other.joint() && are_voters_of(one, other) && are_voters_of(other, one);
+}
+
+}  // namespace
+
+void Tally::heard(NodeId member, const services::VoteReport& report) {
+  FLOTILLA_ASSERT_ON(loop_);
+  // A member that is joining may not know the others yet. So unknown ones are dropped only if they take too much room.
+  if (peers_.size() > 2 * raft::members_max)
+    std::erase_if(peers_, [this](const auto& peer) { return !core_.configuration().contains(peer.first); });
+  Peer& peer = peers_[member];
+  if (report.begins_anew) peer = {};
+  peer.standing = report.standing;
+  peer.votes.add(report.votes);
+  peer.votes.keep_newest(core_.configuration().contains(member) ? state::OwnVotes::votes_max : 1);
+}
+
+void Tally::abstain(Index entry, std::uint64_t build) {
+  abstains_ = entry;
+  crashed_build_ = build;
+}
+
+const Tally::Peer* Tally::counting(NodeId member) const {
+  const auto at = peers_.find(member);
+  return at != peers_.end() && counts(at->second) && core_.configuration().contains(member) ? &at->second : nullptr;
+}
+
+void Tally::compare(Peer& peer) {
+  const state::VoteChain& own = own_.chain;
+  Index index = std::max({peer.shared.next(), own.first(), peer.votes.first()});
+  for (; !peer.differs && own.has(index) && peer.votes.has(index); ++index) {
+    const state::Vote& mine = own.at(index);
+    const state::Vote& theirs = peer.votes.at(index);
+    (mine.digest == theirs.digest ? peer.shared : peer.differs) = index;
+    if (mine.result != theirs.result && mine.result != 0 && theirs.result != 0 && !peer.differs &&
+        index > votes_.released())
+      differing_results_.emplace(index, loop_.now());
+  }
+}
+
+void Tally::count() {
+  FLOTILLA_ASSERT_ON(loop_);
+  const std::uint64_t database = own_.database;
+  const Index confirmed_before = own_.confirmed;
+  votes_.update(own_);
+  if (own_.database != database) differing_results_.clear();
+  overruled_at_ = overruled_by_decision();
+  const bool may_confirm = !overruled_at_ && !is_void();
+  if (overruled_at_) votes_.unconfirm(overruled_at_);
+  for (auto& [id, peer] : peers_) {
+    if (own_.database != database) peer.shared = peer.differs = {};
+    compare(peer);
+    if (!overruled_at_ && counting(id) != nullptr) overruled_at_ = overruled_by(peer);
+  }
+  if (may_confirm) {
+    const Index confirmed = std::max(own_.confirmed, majority_index());
+    votes_.confirm(own_.database, confirmed, check_results(confirmed));
+    own_.confirmed = confirmed;
+  }
+  for (auto& [id, peer] : peers_) peer.votes.drop_before(std::min(own_.confirmed, votes_.released()));
+  track_progress(confirmed_before);
+}
+
+void Tally::confirm(Index index) {
+  FLOTILLA_ASSERT_ON(loop_);
+  count();
+  index = std::min(index, own_.chain.last());
+  if (!overruled_at_ && !is_void()) votes_.confirm(own_.database, index, check_results(index));
+}
+
+/// A digest includes all digests before it, so a vote for an entry is also one for all earlier entries.
+Index Tally::majority_index() const {
+  const auto shared_by = [this](NodeId id) {
+    const Peer* const peer = counting(id);
+    return id == core_.id() ? own_.chain.last().value : peer == nullptr ? 0 : peer->shared.value;
+  };
+  Index index{raft::quorum_value(core_.configuration(), shared_by)};
+  // This member may be unable to reach a majority, or one of those voters may have stopped since.
+  for (const auto& [id, peer] : peers_) {
+    if (counting(id) != nullptr) index = std::max(index, std::min(peer.shared, peer.standing.confirmed));
+  }
+  return index;
+}
+
+/// Returns how far answers may be released. A result that only a minority has computed must not reach a caller, because a
+/// retry on another member would contradict it.
+Index Tally::check_results(Index confirmed) {
+  for (auto at = differing_results_.begin(); at != differing_results_.end() && at->first <= confirmed;) {
+    const Index index = at->first;
+    const auto agrees = [&](NodeId id) -> std::optional<bool> {
+      if (id == core_.id()) return true;
+      const Peer* const peer = counting(id);
+      if (peer == nullptr || peer->shared < index || !peer->votes.has(index) || !own_.chain.has(index)) return {};
+      return peer->votes.at(index).result == own_.chain.at(index).result;
+    };
+    const raft::VoteResult vote = raft::quorum_vote(core_.configuration(), agrees);
+    if (vote == raft::VoteResult::pending && loop_.now() - at->second < options_.heartbeat_interval)
+      return index.previous();
+    if (vote != raft::VoteResult::won) {
+      votes_.dispute_result(index);
+      differing_result_lines_.write(
+          loop_.now(), options_.log_sink, LogLevel::warning,
+          "the members have computed the same writes for entry {}, but different results. Its "
+          "command was edited without a new version, or is not deterministic",
+          index.value);
+    }
+    at = differing_results_.erase(at);
+  }
+  return confirmed;
+}
+
+Index Tally::overruled_by_decision() const {
+  const auto& decision = decisions_.newest();
+  if (!settles(decision)) return {};
+  if (abstains_ && abstains_ <= decision->entry && decision->kind == state::Decision::Kind::choose)
+    return decision->entry;
+  return own_.chain.digest_at(decision->entry).value_or(decision->digest) == decision->digest ? Index()
+                                                                                              : decision->entry;
+}
+
+Index Tally::overruled_by(const Peer& peer) const {
+  const Index parting = peer.differs ? peer.differs : abstains_;
+  return parting > own_.confirmed && parting <= peer.standing.confirmed ? parting : Index();
+}
+
+bool Tally::is_chosen(NodeId member) const {
+  const auto& decision = decisions_.newest();
+  if (!settles(decision)) return false;
+  const bool is_own = !is_void() && own_.chain.digest_at(decision->entry) == decision->digest;
+  if (member == core_.id()) return is_own;
+  const auto at = peers_.find(member);
+  if (at == peers_.end() || at->second.standing.is_void) return false;
+  return at->second.votes.digest_at(decision->entry) == decision->digest ||
+         (is_own && at->second.shared >= decision->entry);
+}
+
+bool Tally::overrules(NodeId member) const {
+  const Peer* const peer = counting(member);
+  return peer != nullptr && (overruled_by(*peer) || (overruled_by_decision() && is_chosen(member)));
+}
+
+void Tally::track_progress(Index confirmed_before) {
+  const bool is_confirmed = own_.confirmed >= own_.chain.last() && !abstains_;
+  if (is_confirmed || own_.confirmed != confirmed_before) unconfirmed_since_.reset();
+  if (!is_confirmed && !unconfirmed_since_) unconfirmed_since_ = loop_.now();
+  const raft::Configuration& members = core_.configuration();
+  const Index index = core_.configuration_index();
+  if (index <= own_.confirmed && confirmed_configuration_ != members) confirmed_configuration_ = members;
+  const bool is_settled =
+      index <= own_.confirmed || (confirmed_configuration_ && have_same_voters(*confirmed_configuration_, members));
+  settled_configuration_ = !own_.voting.is_binding() ? every_index : is_settled ? index : Index();
+}
+
+services::Standing Tally::standing() const {
+  const bool is_overruled = static_cast<bool>(overruled_by_decision());
+  return {.decision = decisions_.epoch(),
+          .confirmed = is_overruled ? Index() : own_.confirmed,
+          .abstains = abstains_,
+          .build = crashed_build_,
+          .is_void = is_void() || is_overruled,
+          .is_stuck = is_stuck()};
+}
+
+Dispute Tally::dispute() const {
+  Dispute dispute{.entry = own_.confirmed.next()};
+  const Index entry = dispute.entry;
+  const auto own = own_.chain.digest_at(entry);
+  if (own && !is_void()) dispute.digests[core_.id()] = *own;
+  if (abstains_ == entry && !is_void()) dispute.abstaining[core_.id()] = crashed_build_;
+  for (const auto& [id, peer] : peers_) {
+    // A member whose data has differed before this entry may replace it with any other.
+    if (counting(id) == nullptr || peer.shared < own_.confirmed) continue;
+    if (const auto digest = peer.shared >= entry ? own : peer.votes.digest_at(entry)) dispute.digests[id] = *digest;
+    if (peer.standing.abstains == entry) dispute.abstaining[id] = peer.standing.build;
+  }
+  // The voters change again only after a confirmation, so there are at most two such configurations.
+  if (confirmed_configuration_) dispute.configurations = {*confirmed_configuration_, core_.configuration()};
+  const auto& decision = decisions_.newest();
+  if (decision && !settles(decision) && decision->entry == entry) dispute.reopened = decision->digest;
+  return dispute;
+}
+
+std::optional<services::Backing> Tally::backing_for(NodeId receiver) const {
+  if (!own_.voting.is_binding()) return std::nullopt;
+  services::Backing backing{.confirmed = standing().confirmed,
+                            .covered = standing().confirmed,
+                            .decision = is_chosen(core_.id()) ? decisions_.epoch() : Index()};
+  if (const auto at = peers_.find(receiver); at != peers_.end()) {
+    const Peer& peer = at->second;
+    const bool is_overruled = peer.differs && peer.differs <= backing.confirmed;
+    backing.covered = std::max(backing.covered, is_overruled ? peer.votes.last() : peer.shared);
+  }
+  return backing;
+}
+
+std::optional<Index> Tally::may_replace(const std::optional<services::Backing>& backing, Index last) const {
+  if (!backing || is_wrong_) return every_index;
+  if (const Index parting = overruled_at_ ? overruled_at_ : abstains_) {
+    // A later decision may have counted on this member not to take the data that an earlier one has chosen.
+    const bool is_decided =
+        overruled_by_decision() && backing->decision == decisions_.epoch() && !decisions_.has_later();
+    return last >= parting && (is_decided || backing->confirmed >= parting) ? std::optional(every_index) : std::nullopt;
+  }
+  const Index covered = std::min(backing->covered, last);
+  return own_.chain.last() <= covered ? std::optional(covered) : std::nullopt;
+}
+
+}  // namespace flotilla::member

@@ -1,0 +1,70 @@
+// Decisions: log entries that settle what an earlier entry did, when no majority has computed the same (FORMAT.md#decisions).
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "flotilla/types.hpp"
+#include "raft/entry.hpp"
+#include "state/values/skipped.hpp"
+
+namespace flotilla::state {
+
+/// A call that has crashed the members.
+struct CrashingInput {
+  std::string command;
+  std::uint64_t hash = 0;             ///< see hash_of_input()
+  std::vector<std::uint64_t> builds;  ///< the call is refused while a voter runs one of these
+
+  bool has_crashed(const std::vector<std::uint64_t>& running) const {
+    return std::ranges::find_first_of(running, builds) != running.end();
+  }
+};
+std::uint64_t hash_of_input(std::string_view command, std::span<const std::string_view> args);
+
+struct Decision {
+  /// The numbers are in the log.
+  enum class Kind : std::uint8_t {
+    choose = 1,   ///< the data with `digest` at `entry` counts
+    reopen = 2,   ///< no voter that has that data answers, so no member may install it any more
+    fail = 3,     ///< the entry fails without running, which leads to `digest`
+    abstain = 4,  ///< an operator asks the members not to run the entry; this settles nothing yet
+  };
+  Kind kind = Kind::choose;
+  bool is_by_operator = false;
+  Index entry;
+  std::uint64_t digest = 0;
+  NodeId member;                 ///< choose: a voter that has this data
+  std::vector<EntryId> skipped;  ///< fail: the entry, and the equal calls after it; abstain: the entry
+  CrashingInput input;           ///< its `command` is that of the entry, if the leader still knew it
+  // These are of the entry that holds the decision:
+  Index index;
+  std::uint64_t time = 0;
+
+  static constexpr std::size_t skipped_max = 4096;
+};
+
+/// Returns the payload of a `noop` entry, which earlier releases ignore.
+std::string encode(const Decision& decision);
+/// Returns nullopt if the entry holds no decision.
+std::optional<Decision> decision_in(const raft::Entry& entry);
+
+/// What the database remembers of decisions.
+struct Decided {
+  Decision newest;  ///< never of the kind `abstain`, and without `skipped`
+  std::vector<CrashingInput> inputs;
+
+  /// If more inputs crash the members, the oldest is forgotten.
+  static constexpr std::size_t inputs_max = 256;
+  /// Returns what to remember after this decision. `before` may be nullptr.
+  static Decided after(const Decided* before, Decision decision);
+};
+std::string encode(const Decided& decided);
+std::optional<Decided> decode_decided(std::string_view bytes);
+
+}  // namespace flotilla::state
