@@ -44,7 +44,8 @@ struct Opened {
   std::shared_ptr<journal::Journal> journal;
   std::shared_ptr<state::RedoLog> redo_log;
   std::optional<Abstention> abstention;
-  bool has_wrong_data = false;
+  Index postponed;
+  bool was_outvoted = false;
   bool has_records = false;  ///< the start may redo entries, so it checks the program only afterwards
 
   /// The newest configuration in the log, committed or not.
@@ -82,10 +83,12 @@ class DataDir {
   /// read this one.
   const std::optional<Error>& needs_copy() const { return opened_.needs_copy; }
 
-  /// Whether the reason for needs_copy() is that the database is damaged, or that a majority had other data.
-  bool has_wrong_data() const { return opened_.has_wrong_data; }
+  /// Whether the reason for needs_copy() is that a majority had other data.
+  bool was_outvoted() const { return opened_.was_outvoted; }
   /// Set if the start has stopped before an entry, because this member does not run it.
   const std::optional<Abstention>& abstention() const { return opened_.abstention; }
+  /// An entry that has crashed this member, which may not abstain from it. The start has stopped before it; 0 if there is none.
+  Index postponed() const { return opened_.postponed; }
 
   const Identity& identity() const { return opened_.identity; }
   /// Stores durably that the member belongs to this cluster. After an error, nothing has changed.

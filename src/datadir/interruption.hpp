@@ -34,6 +34,7 @@ struct BegunTrace {
   std::shared_ptr<state::CommandTrace> trace;  ///< nullptr if it cannot be written, for example on a full disk
   /// An entry that has ended two runs of this build, and for which this member cannot have voted.
   std::optional<state::EntryId> crashing;
+  Index suspect;  ///< an entry that has ended two runs of this build and has never returned, whatever else holds for it
 };
 /// Logs the interruption, if there is one, and begins the trace of this run. `boot`: see state::CommandTrace::Origin.
 BegunTrace begin_trace(files::FileSystem& files, const Options& options, std::optional<Interruption> interruption,

@@ -356,6 +356,13 @@ Result<void> make_only_voter(const Surroundings& surroundings, const std::filesy
 
 namespace {
 
+/// A caller may rely on what this member has computed in its last run, although this run cannot repeat that.
+void stand_by_last_vote(const Opened& started) {
+  const auto& marks = started.log->recovered().marks;
+  if (!marks.empty() && marks.back().index > started.store->applied_index())
+    started.store->votes().stand_by(marks.back());
+}
+
 /// Returns whether the member waits for a copy, because its data is damaged or was outvoted. No command may run on it.
 Result<bool> fence_wrong_data(files::FileSystem& files, const Options& options, Opened& started) {
   const auto damage = started.store->damage();
@@ -372,7 +379,8 @@ Result<bool> fence_wrong_data(files::FileSystem& files, const Options& options, 
     return fail(outvoted_alone(options.data_dir));
   }
   started.store->fence(Errc::diverged);
-  started.has_wrong_data = true;
+  started.was_outvoted = !damage;
+  stand_by_last_vote(started);
   started.needs_copy = Error(Errc::diverged, damage ? damaged_database(*damage) : std::string(outvoted_before));
   return true;
 }
@@ -395,21 +403,20 @@ Result<void> check_address(const Options& options, const Opened& started) {
                   own->address, wanted));
 }
 
-/// Must come before the first command runs, because that may end the process. Returns BegunTrace::crashing.
-Result<std::optional<state::EntryId>> set_safeguards(const Surroundings& surroundings, const Options& options,
-                                                     Opened& started) {
+/// Must come before the first command runs, because that may end the process.
+Result<BegunTrace> set_safeguards(const Surroundings& surroundings, const Options& options, Opened& started) {
   files::FileSystem& files = surroundings.files;
   const Index checkpoint = started.store->applied().index;
   auto skipped = skip_at_start(files, options, *started.log, checkpoint);
   if (!skipped) return fail(skipped.error());
   state::Safeguards& safeguards = started.store->safeguards();
   safeguards.skipped = std::move(*skipped);
-  if (surroundings.trace_files == nullptr) return std::nullopt;
+  if (surroundings.trace_files == nullptr) return BegunTrace();
   files::FileSystem& real = *surroundings.trace_files;
   auto interruption = find_interruption(real, options.data_dir, *started.log, checkpoint, safeguards.skipped);
   BegunTrace begun = begin_trace(real, options, std::move(interruption), surroundings.boot, started.log->last_index());
-  safeguards.trace = std::move(begun.trace);
-  return begun.crashing;
+  safeguards.trace = begun.trace;
+  return begun;
 }
 
 /// Must come before the replay, which yields the records that the last run has not written.
@@ -482,8 +489,8 @@ Result<Opened> start_member(const Surroundings& surroundings, const Options& opt
   started->former_members = std::move(*former_members);
   started->store->join_votes(started->identity.node_id, {build_id(options.build_id), options.confirm_answers},
                              votes_path(options.data_dir));
-  const auto crashing = set_safeguards(surroundings, options, *started);
-  if (!crashing) return fail(crashing.error());
+  const auto traced = set_safeguards(surroundings, options, *started);
+  if (!traced) return fail(traced.error());
   if (auto begun = begin_journal(surroundings, options, *started); !begun) return fail(begun.error());
   // The replay can take checkpoints, and it can add consumers.
   if (auto kept = check_journal_continues(files, options, *started->store); !kept) return fail(kept.error());
@@ -503,11 +510,16 @@ Result<Opened> start_member(const Surroundings& surroundings, const Options& opt
   const auto fenced = fence_wrong_data(files, options, *started);
   if (!fenced) return fail(fenced.error());
   if (*fenced) return started;
-  auto abstention = abstain_at_start(files, options, *started->store, *started->log, *crashing);
+  auto abstention = abstain_at_start(files, options, *started->store, *started->log, traced->crashing);
   if (!abstention) return fail(abstention.error());
   started->abstention = *abstention;
   const auto& recovered = started->log->recovered();
-  const Index runnable = *abstention ? (*abstention)->entry.index.previous() : recovered.last_index;
+  // The others may have made that entry fail, and this member learns of it only once it runs.
+  if (!*abstention && started->store->applied().configuration.has_other_voters(started->identity.node_id) &&
+      traced->suspect > started->store->applied_index())
+    started->postponed = traced->suspect;
+  const Index left_out = *abstention ? (*abstention)->entry.index : started->postponed;
+  const Index runnable = left_out ? left_out.previous() : recovered.last_index;
   Index last = std::min(recovered.known_committed(), runnable);
   const Index checked = started->store->applied_index();
   for (;;) {
@@ -525,8 +537,7 @@ Result<Opened> start_member(const Surroundings& surroundings, const Options& opt
       }
       started->store->fence(diverged ? Errc::diverged : Errc::unknown_command);
       started->needs_copy = done.error();
-      if (!recovered.marks.empty() && recovered.marks.back().index > started->store->applied_index())
-        started->store->votes().stand_by(recovered.marks.back());
+      stand_by_last_vote(*started);
       return started;
     }
     if (started->store->applied_index() >= runnable || !started->is_alone()) break;

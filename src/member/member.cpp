@@ -20,6 +20,7 @@ namespace {
 Index awaited_at_start(const datadir::DataDir& data_dir) {
   const raft::Restored& restored = data_dir.restored();
   if (data_dir.needs_copy()) return {};
+  if (data_dir.postponed()) return restored.applied_index;
   if (!data_dir.abstention()) return std::max(restored.commit_index, restored.applied_index);
   // An only member decides by itself. Any other would have to wait for its cluster.
   return data_dir.is_alone() ? restored.entries.back().index : restored.applied_index;

@@ -26,7 +26,9 @@ Result<Core::Position> Core::State::propose(EntryType type, SharedBytes payload,
     return fail(Errc::overloaded, "too many bytes wait for a majority. Nothing was appended. Try again later");
   }
   const std::uint64_t behind = behind_bytes();
-  if (behind > 0 && behind + record_header_bytes + payload.size() > options.unapplied_bytes_max) {
+  // An empty entry may carry the decision without which nothing more is applied.
+  if (type != EntryType::noop && behind > 0 &&
+      behind + record_header_bytes + payload.size() > options.unapplied_bytes_max) {
     return fail(Errc::overloaded,
                 "too many bytes wait for this member's applier or disk. Nothing was appended. Try again later");
   }

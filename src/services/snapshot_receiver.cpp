@@ -98,7 +98,7 @@ void SnapshotReceiver::begin(ConnectionId connection, std::string_view body) {
   arriving->wanted.bytes = in.u64();
   arriving->wanted.hash.high = in.u64();
   arriving->wanted.hash.low = in.u64();
-  if (in.ok() && !in.done()) arriving->backing = {Index{in.u64()}, Index{in.u64()}, Index{in.u64()}};
+  if (in.ok() && !in.done()) arriving->backing = {Index{in.u64()}, {Index{in.u64()}, in.u64()}, Index{in.u64()}};
   arriving->index = index;
   arriving->index_term = index_term;
   const bool again = arriving_ && arriving_->connection == connection;

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/codec.hpp"
+#include "base/digest_at.hpp"
 #include "flotilla/types.hpp"
 #include "state/values/votes.hpp"
 
@@ -19,10 +20,11 @@ struct Standing {
   Index decision;   ///< the newest committed one that it knows; only votes under the same decision count together
   Index confirmed;  ///< a majority has its digests up to here
   Index abstains;   ///< it will not run this entry; 0 if there is none
-  std::uint64_t build = 0;  ///< that this entry has crashed
-  bool is_void = false;     ///< its data is wrong or is being replaced, so it may yet vote for anything
-  bool is_waiting = false;  ///< its callers wait for votes, so it wants each one at once
-  bool is_stuck = false;    ///< its votes have found no majority for a while
+  std::uint64_t build = 0;      ///< that this entry has crashed
+  bool is_void = false;         ///< its data is wrong or is being replaced, so it may yet vote for anything
+  bool is_waiting = false;      ///< its callers wait for votes, so it wants each one at once
+  bool is_stuck = false;        ///< its votes have found no majority for a while
+  bool has_named_data = false;  ///< it has the digest that this decision names
 
   friend bool operator==(const Standing&, const Standing&) = default;
 };
@@ -37,7 +39,7 @@ struct VoteReport {
 inline std::string encode_report(const Standing& standing, bool begins_anew, const state::VoteChain& chain, Index from,
                                  Index through) {
   const unsigned flags = (standing.is_void ? 1U : 0U) | (standing.is_waiting ? 2U : 0U) |
-                         (standing.is_stuck ? 4U : 0U) | (begins_anew ? 8U : 0U);
+                         (standing.is_stuck ? 4U : 0U) | (begins_anew ? 8U : 0U) | (standing.has_named_data ? 16U : 0U);
   std::string body;
   Encoder out(body);
   out.u64(standing.decision.value).u64(standing.confirmed.value).u64(standing.abstains.value).u64(standing.build);
@@ -55,6 +57,7 @@ inline std::optional<VoteReport> decode_report(std::string_view body) {
   standing.is_void = (flags & 1U) != 0;
   standing.is_waiting = (flags & 2U) != 0;
   standing.is_stuck = (flags & 4U) != 0;
+  standing.has_named_data = (flags & 16U) != 0;
   auto votes = state::VoteChain::decode(in);
   if (!votes) return std::nullopt;
   return VoteReport{standing, (flags & 8U) != 0, std::move(*votes)};
@@ -64,7 +67,7 @@ inline std::optional<VoteReport> decode_report(std::string_view body) {
 /// reason to give them up.
 struct Backing {
   Index confirmed;  ///< see Standing
-  Index covered;    ///< the receiver's votes up to here are the sender's too, or a majority has overruled them
+  DigestAt vote;    ///< the sender's first vote that differs from the receiver's, or else the last that they share
   Index decision;   ///< the newest decision, if it has chosen the sender's data
 };
 

@@ -146,7 +146,7 @@ TEST_CASE("the trace has the bytes that FORMAT.md describes") {
   const TempDir directory;
   files::FileSystem& files = files::posix_file_system();
   const state::UnfinishedCommand earlier{{Index{7}, 0x0a0b0c0d}, "old@3", 2};
-  const auto trace = state::CommandTrace::open(files, directory / "running", earlier).value();
+  const auto trace = state::CommandTrace::open(files, directory / "running", earlier, {}).value();
   const raft::Entry entry{.index = Index{5}, .crc = 0x01020304, .revision = 1};
   trace->begin(entry, "new");
   using namespace std::string_literals;
@@ -227,7 +227,7 @@ TEST_CASE(
     const auto repeated = db.command("fatal", {"a"}, {.request_id = "order"}).get();
     REQUIRE_FALSE(repeated);
     CHECK(repeated.error() == Errc::command_failed);
-    CHECK(has(repeated.error().message(), "an operator has skipped it"));
+    CHECK(has(repeated.error().message(), "it was skipped"));
   };
   DB db = scene.open(directory, {state::to_text(entry)}).value();
   REQUIRE(db.command("put", {"k", "v"}).get());

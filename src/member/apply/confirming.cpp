@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <utility>
 
 #include <fmt/format.h>
@@ -121,11 +122,21 @@ std::string Confirming::name_of(Index entry) {
 
 std::vector<NodeId> Confirming::holders() const {
   const raft::Core& core = driver_.core();
+  Index newest_vote = tally_.own().chain.last();
+  for (const auto& [id, peer] : tally_.peers()) newest_vote = std::max(newest_vote, peer.votes.last());
+  // A snapshot must include all that its receiver has applied.
+  const auto stays_behind = [&](NodeId id) {
+    const auto peer = tally_.peers().find(id);
+    const Index abstains = id == core.id()                ? tally_.abstains()
+                           : peer == tally_.peers().end() ? Index()
+                                                          : peer->second.standing.abstains;
+    return abstains && abstains <= newest_vote;
+  };
   std::vector<NodeId> ids = core.configuration().ids();
   std::erase_if(ids, [&](NodeId id) {
     const raft::Progress* const progress = core.progress(id);
     const bool is_silent = progress != nullptr && progress->silent_ticks >= election_ticks(context_.options);
-    return is_silent || !core.configuration().is_voter(id) || agreement_.is_fenced(id);
+    return is_silent || !core.configuration().is_voter(id) || agreement_.is_fenced(id) || stays_behind(id);
   });
   std::ranges::stable_partition(ids, [&](NodeId id) { return id == core.id(); });
   return ids;
@@ -137,7 +148,9 @@ bool Confirming::is_decidable(Index entry) const {
     const auto notes = session ? state::RunNotes::in(session->shapes) : std::nullopt;
     return !notes || !notes->waits;
   };
-  return !tally_.own().voting.some_early && tally_.own().early_through < entry &&
+  const auto& newest = decisions_.newest();
+  const bool was_decidable = newest && newest->entry == entry && !newest->is_by_operator;
+  return !tally_.own().voting.some_early && (tally_.own().early_through < entry || was_decidable) &&
          std::ranges::none_of(driver_.core().unapplied(raft::EntryType::session), answers_early);
 }
 

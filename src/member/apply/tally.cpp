@@ -38,6 +38,14 @@ void Tally::heard(NodeId member, const services::VoteReport& report) {
   peer.votes.keep_newest(core_.configuration().contains(member) ? state::OwnVotes::votes_max : 1);
 }
 
+void Tally::installed(const std::optional<services::Backing>& backing, Index last) {
+  FLOTILLA_ASSERT_ON(loop_);
+  count();
+  if (!backing) return;
+  if (choice_.index == backing->decision && choice_.entry <= last) adopted_ = {choice_.entry, choice_.digest};
+  confirm(std::min(backing->confirmed, last));
+}
+
 void Tally::abstain(Index entry, std::uint64_t build) {
   abstains_ = entry;
   crashed_build_ = build;
@@ -66,7 +74,12 @@ void Tally::count() {
   const std::uint64_t database = own_.database;
   const Index confirmed_before = own_.confirmed;
   votes_.update(own_);
-  if (own_.database != database) differing_results_.clear();
+  if (own_.database != database) {
+    differing_results_.clear();
+    adopted_ = {};
+  }
+  if (abstains_ <= own_.chain.last()) abstains_ = {};  // a snapshot has overtaken it
+  if (settles(decisions_.newest()) && choice_.index != decisions_.epoch()) choice_ = *decisions_.newest();
   overruled_at_ = overruled_by_decision();
   const bool may_confirm = !overruled_at_ && !is_void();
   if (overruled_at_) votes_.unconfirm(overruled_at_);
@@ -132,13 +145,21 @@ Index Tally::check_results(Index confirmed) {
   return confirmed;
 }
 
+std::optional<std::uint64_t> Tally::own_digest_at(Index entry) const {
+  return entry && entry == adopted_.index ? adopted_.digest : own_.chain.digest_at(entry);
+}
+
+bool Tally::has_named_data() const {
+  const auto& decision = decisions_.newest();
+  return decision && own_digest_at(decision->entry) == decision->digest;
+}
+
 Index Tally::overruled_by_decision() const {
   const auto& decision = decisions_.newest();
   if (!settles(decision)) return {};
-  if (abstains_ && abstains_ <= decision->entry && decision->kind == state::Decision::Kind::choose)
-    return decision->entry;
-  return own_.chain.digest_at(decision->entry).value_or(decision->digest) == decision->digest ? Index()
-                                                                                              : decision->entry;
+  const bool cannot_get_there =
+      abstains_ && abstains_ <= decision->entry && decision->kind == state::Decision::Kind::choose;
+  return cannot_get_there || (own_digest_at(decision->entry) && !has_named_data()) ? decision->entry : Index();
 }
 
 Index Tally::overruled_by(const Peer& peer) const {
@@ -149,12 +170,9 @@ Index Tally::overruled_by(const Peer& peer) const {
 bool Tally::is_chosen(NodeId member) const {
   const auto& decision = decisions_.newest();
   if (!settles(decision)) return false;
-  const bool is_own = !is_void() && own_.chain.digest_at(decision->entry) == decision->digest;
-  if (member == core_.id()) return is_own;
-  const auto at = peers_.find(member);
-  if (at == peers_.end() || at->second.standing.is_void) return false;
-  return at->second.votes.digest_at(decision->entry) == decision->digest ||
-         (is_own && at->second.shared >= decision->entry);
+  if (member == core_.id()) return !is_void() && has_named_data();
+  const Peer* const peer = counting(member);
+  return peer != nullptr && (peer->standing.has_named_data || peer->standing.confirmed >= decision->entry);
 }
 
 bool Tally::overrules(NodeId member) const {
@@ -169,6 +187,9 @@ void Tally::track_progress(Index confirmed_before) {
   const raft::Configuration& members = core_.configuration();
   const Index index = core_.configuration_index();
   if (index <= own_.confirmed && confirmed_configuration_ != members) confirmed_configuration_ = members;
+  if (const auto& applied = own_.voting.as_of; !confirmed_configuration_ && applied && applied->configuration_index &&
+                                               applied->configuration_index <= own_.confirmed)
+    confirmed_configuration_ = applied->configuration;
   const bool is_settled =
       index <= own_.confirmed || (confirmed_configuration_ && have_same_voters(*confirmed_configuration_, members));
   settled_configuration_ = !own_.voting.is_binding() ? every_index : is_settled ? index : Index();
@@ -181,50 +202,56 @@ services::Standing Tally::standing() const {
           .abstains = abstains_,
           .build = crashed_build_,
           .is_void = is_void() || is_overruled,
-          .is_stuck = is_stuck()};
+          .is_stuck = is_stuck(),
+          .has_named_data = has_named_data()};
 }
 
 Dispute Tally::dispute() const {
   Dispute dispute{.entry = own_.confirmed.next()};
   const Index entry = dispute.entry;
-  const auto own = own_.chain.digest_at(entry);
+  const auto& decision = decisions_.newest();
+  if (decision && !settles(decision) && decision->entry == entry) dispute.reopened = decision->digest;
+  const auto own = own_digest_at(entry);
   if (own && !is_void()) dispute.digests[core_.id()] = *own;
   if (abstains_ == entry && !is_void()) dispute.abstaining[core_.id()] = crashed_build_;
   for (const auto& [id, peer] : peers_) {
     // A member whose data has differed before this entry may replace it with any other.
-    if (counting(id) == nullptr || peer.shared < own_.confirmed) continue;
+    if (counting(id) == nullptr || std::max(peer.shared, peer.standing.confirmed) < own_.confirmed) continue;
     if (const auto digest = peer.shared >= entry ? own : peer.votes.digest_at(entry)) dispute.digests[id] = *digest;
+    if (dispute.reopened && peer.standing.has_named_data) dispute.digests[id] = *dispute.reopened;
     if (peer.standing.abstains == entry) dispute.abstaining[id] = peer.standing.build;
   }
   // The voters change again only after a confirmation, so there are at most two such configurations.
   if (confirmed_configuration_) dispute.configurations = {*confirmed_configuration_, core_.configuration()};
-  const auto& decision = decisions_.newest();
-  if (decision && !settles(decision) && decision->entry == entry) dispute.reopened = decision->digest;
   return dispute;
 }
 
 std::optional<services::Backing> Tally::backing_for(NodeId receiver) const {
   if (!own_.voting.is_binding()) return std::nullopt;
-  services::Backing backing{.confirmed = standing().confirmed,
-                            .covered = standing().confirmed,
-                            .decision = is_chosen(core_.id()) ? decisions_.epoch() : Index()};
-  if (const auto at = peers_.find(receiver); at != peers_.end()) {
-    const Peer& peer = at->second;
-    const bool is_overruled = peer.differs && peer.differs <= backing.confirmed;
-    backing.covered = std::max(backing.covered, is_overruled ? peer.votes.last() : peer.shared);
-  }
-  return backing;
+  const auto peer = peers_.find(receiver);
+  const Index sample = peer == peers_.end()   ? Index()
+                       : peer->second.differs ? peer->second.differs
+                                              : peer->second.shared;
+  return services::Backing{.confirmed = standing().confirmed,
+                           .vote = own_.chain.has(sample) ? DigestAt{sample, own_.chain.at(sample).digest} : DigestAt(),
+                           .decision = is_chosen(core_.id()) ? decisions_.epoch() : Index()};
 }
 
 std::optional<Index> Tally::may_replace(const std::optional<services::Backing>& backing, Index last) const {
   if (!backing || is_wrong_) return every_index;
-  if (const Index parting = overruled_at_ ? overruled_at_ : abstains_) {
-    // A later decision may have counted on this member not to take the data that an earlier one has chosen.
-    const bool is_decided =
-        overruled_by_decision() && backing->decision == decisions_.epoch() && !decisions_.has_later();
-    return last >= parting && (is_decided || backing->confirmed >= parting) ? std::optional(every_index) : std::nullopt;
-  }
-  const Index covered = std::min(backing->covered, last);
+  const auto& decision = decisions_.newest();
+  // A later decision may have counted on this member not to take the data that an earlier one has chosen.
+  const bool is_decided = settles(decision) && backing->decision == decision->index && last >= decision->entry &&
+                          !has_named_data() && (overruled_by_decision() || decision->is_by_operator) &&
+                          !decisions_.has_later();
+  if (is_decided) return every_index;
+  const Index confirmed = std::min(backing->confirmed, last);
+  const auto own = backing->vote.index ? own_.chain.digest_at(backing->vote.index) : std::nullopt;
+  const bool shares_vote = own == backing->vote.digest;
+  if (own && !shares_vote && backing->vote.index <= confirmed) return every_index;
+  if (const Index parting = overruled_at_ ? overruled_at_ : abstains_)
+    return parting <= confirmed ? std::optional(every_index) : std::nullopt;
+  const Index covered = std::max(confirmed, shares_vote ? std::min(backing->vote.index, last) : Index());
   return own_.chain.last() <= covered ? std::optional(covered) : std::nullopt;
 }
 

@@ -1,7 +1,7 @@
 // Compares this member's votes with those of the others, and confirms what a majority has computed (docs/design.md,
 // "Confirmed answers"). tests/spin/answers.pml models these rules.
 //
-// Invariant: a member gives up a vote only if a majority or a decision has overruled it, or if its data is damaged.
+// Invariant: a member gives up a vote only if a majority or a decision has overruled it.
 #pragma once
 
 #include <algorithm>
@@ -41,9 +41,11 @@ class Tally {
   void count();
   /// Confirms this member's votes up to `index` on other evidence than votes.
   void confirm(Index index);
+  /// A snapshot that came with this backing and ends at `last` has replaced the database.
+  void installed(const std::optional<services::Backing>& backing, Index last);
   /// See services::Standing. An abstention ends with `entry` 0.
   void abstain(Index entry, std::uint64_t build);
-  /// The database is damaged, or a majority has other data.
+  /// A majority has other data, so none of the votes that this member may give up is needed.
   void set_wrong(bool is_wrong) { is_wrong_ = is_wrong; }
   void set_installing(bool is_installing) { is_installing_ = is_installing; }
 
@@ -82,6 +84,8 @@ class Tally {
   bool counts(const Peer& peer) const { return peer.standing.decision == decisions_.epoch() && !peer.standing.is_void; }
   const Peer* counting(NodeId member) const;
   void compare(Peer& peer);
+  std::optional<std::uint64_t> own_digest_at(Index entry) const;
+  bool has_named_data() const;
   Index overruled_by_decision() const;
   Index overruled_by(const Peer& peer) const;
   Index majority_index() const;
@@ -97,6 +101,8 @@ class Tally {
   std::map<NodeId, Peer> peers_;
   std::map<Index, Duration> differing_results_;  ///< with the time at which this member noticed
   RareLine differing_result_lines_;
+  state::Decision choice_;  ///< the newest decision that has settled an entry, even if it has been reopened
+  DigestAt adopted_;        ///< the chosen vote, if the database is a snapshot that began after it
   Index abstains_;
   std::uint64_t crashed_build_ = 0;
   bool is_wrong_ = false;

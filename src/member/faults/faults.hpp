@@ -55,10 +55,7 @@ class Faults {
   /// Stops this member if the cluster has refused its session, and notes whether it was removed. This is called after
   /// entries were applied or a snapshot was installed.
   void check_applied(const Applier::Report& progress);
-  void installed(const Applier::Report& progress) {
-    healing_.end({progress.applied_index, progress.digest});
-    skipping_.tick();
-  }
+  void installed(const Applier::Report& progress) { healing_.end({progress.applied_index, progress.digest}); }
   void decided(const state::Decision& decision) { skipping_.decided(decision); }
   void removed(const Error& why);
   void rolled_back(const Error& why);

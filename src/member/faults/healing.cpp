@@ -75,9 +75,7 @@ void Healing::verify_if_contested() {
 
 void Healing::tick() {
   FLOTILLA_ASSERT_ON(parts_.loop);
-  const auto damage = parts_.store.damage();
-  if (damage) replace_damaged(*damage);
-  if (damage && reason_) parts_.tally.set_wrong(true);
+  if (const auto damage = parts_.store.damage()) replace_damaged(*damage);
   verify_if_contested();
   // While a snapshot is installed, the database in use may no longer be the one that differs.
   const auto difference =
@@ -86,7 +84,12 @@ void Healing::tick() {
     parts_.store.record_divergence();  // at once, because a command may keep the apply executor busy
     begin(*parts_.agreement.differences(), difference->differs, true);
   }
-  if (reason_ || parts_.tally.overruled_at()) replace_database();
+  if (reason_ || parts_.tally.overruled_at()) return replace_database();
+  // Others need a copy before their votes count, and this leader could only give them one that ends too early.
+  const auto needs_copy = [](const auto& peer) { return peer.second.standing.is_void; };
+  if (parts_.tally.abstains() && parts_.tally.is_stuck() && parts_.driver.core().role() == Role::leader &&
+      std::ranges::any_of(parts_.tally.peers(), needs_copy))
+    transfer_leadership();
 }
 
 /// A member that is only overruled keeps its database until the copy is there, because a later decision may still choose it.
@@ -126,7 +129,13 @@ void Healing::transfer_leadership() {
   const Duration now = parts_.loop.now();
   if (now - transferred_at_ < options_.election_timeout) return;
   transferred_at_ = now;
-  parts_.leadership.transfer_to_next([this](NodeId id) { return reason_ || parts_.tally.overrules(id); });
+  parts_.leadership.transfer_to_next([this](NodeId id) {
+    const Tally& tally = parts_.tally;
+    if (reason_ || tally.overruled_at()) return reason_ || tally.overrules(id);
+    const auto peer = tally.peers().find(id);
+    return peer != tally.peers().end() && !peer->second.standing.is_void &&
+           peer->second.votes.last() >= tally.abstains();
+  });
 }
 
 void Healing::end(const DigestAt& copy) {

@@ -9,9 +9,21 @@
 #include "datadir/layout.hpp"
 
 namespace flotilla::member {
+namespace {
+
+/// So many election timeouts suffice to find a leader and to hear of its decision.
+constexpr unsigned postponed_elections = 4;
+
+}  // namespace
 
 Skipping::Skipping(const Context& context, Driver& driver, Applying& applying, Compaction& compaction)
-    : context_(context), driver_(driver), applying_(applying), compaction_(compaction) {
+    : context_(context),
+      driver_(driver),
+      applying_(applying),
+      compaction_(compaction),
+      postponed_(context.data_dir.postponed()),
+      postponed_until_(context.platform.loop.now() + postponed_elections * context.options.election_timeout) {
+  applying_.hold_from(postponed_);
   if (const auto& abstention = context.data_dir.abstention())
     applying_.tally().abstain(abstention->entry.index, abstention->build);
 }
@@ -28,6 +40,7 @@ void Skipping::decided(const state::Decision& decision) {
   const bool fails = decision.kind == state::Decision::Kind::fail;
   const bool is_running = running && running->index == decision.entry;
   if ((!fails || is_running) && !applying_.tally().abstains()) unwanted_ = decision.skipped.front();
+  if (fails) failed_ = decision.entry;
   if (fails) unrecorded_.insert(decision.skipped.begin(), decision.skipped.end());
   if (fails && applying_.tally().abstains() == decision.entry) applying_.tally().abstain({}, 0);
   advance();
@@ -35,14 +48,17 @@ void Skipping::decided(const state::Decision& decision) {
 
 void Skipping::tick() {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
-  if (applying_.tally().abstains() <= context_.data_dir.store().applied_index()) applying_.tally().abstain({}, 0);
+  if (postponed_ <= failed_ || context_.platform.loop.now() >= postponed_until_) postponed_ = {};
   advance();
 }
 
 void Skipping::advance() {
   if (unwanted_ && !is_recording_abstention_ && unwanted_->index <= last_vote()) unwanted_.reset();
-  Index first = unwanted_ ? unwanted_->index : Index();
-  if (!unrecorded_.empty() && (!first || unrecorded_.begin()->index < first)) first = unrecorded_.begin()->index;
+  Index first = postponed_;
+  for (const Index held :
+       {unwanted_ ? unwanted_->index : Index(), unrecorded_.empty() ? Index() : unrecorded_.begin()->index}) {
+    if (held && (!first || held < first)) first = held;
+  }
   applying_.hold_from(first);
   if (unwanted_ && !std::exchange(is_recording_abstention_, true)) record_abstention(*unwanted_);
   if (!unrecorded_.empty() && !std::exchange(is_recording_skips_, true)) record_skips();
@@ -72,8 +88,7 @@ void Skipping::abstained(const datadir::Abstention& abstention) {
                                 index.value));
     context_.platform.end_process ? context_.platform.end_process(why) : context_.fail_stop(why);
   } else {
-    const bool has_failed = unrecorded_.contains(abstention.entry);
-    if (!has_failed) applying_.tally().abstain(index, abstention.build);
+    if (index > failed_) applying_.tally().abstain(index, abstention.build);
     advance();
   }
   driver_.schedule();

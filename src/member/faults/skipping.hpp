@@ -22,7 +22,7 @@ class Skipping {
 
   /// To be called for each committed decision, before the entries that came with it are applied.
   void decided(const state::Decision& decision);
-  /// Repeats writes that have failed, and ends an abstention that a snapshot has overtaken.
+  /// Repeats writes that have failed, and ends a postponement.
   void tick();
 
  private:
@@ -38,6 +38,9 @@ class Skipping {
   Compaction& compaction_;
   std::optional<state::EntryId> unwanted_;  ///< this member is about to abstain from it
   state::SkippedEntries unrecorded_;        ///< decisions have failed these, but data/skipped does not have them yet
+  Index failed_;                            ///< the last entry that a decision has failed
+  Index postponed_;                         ///< see datadir::DataDir::postponed()
+  const Duration postponed_until_;
   bool is_recording_abstention_ = false;
   bool is_recording_skips_ = false;
 };

@@ -29,7 +29,9 @@ void Arbiter::tick() {
   if (newest && newest->entry > tally.own().confirmed && newest->kind != state::Decision::Kind::reopen) {
     decision = reopening(*newest);
   } else if (!tally.overruled_at()) {
-    const Dispute dispute = tally.dispute();
+    Dispute dispute = tally.dispute();
+    if (dispute.configurations.empty() && parts_.confirming.decisions().unwanted() == dispute.entry)
+      dispute.configurations = {parts_.driver.core().configuration()};
     const Ruling ruling = dispute.has_conflict() ? rule_on(dispute, parts_.confirming.holders()) : Ruling();
     decision = settling(dispute, ruling);
     can_wait = ruling.may_be_confirmed;
@@ -105,10 +107,10 @@ Result<state::Decision> Arbiter::keep_data_of(NodeId member) {
   const auto holders = parts_.confirming.holders();
   const auto peer = tally.peers().find(member);
   const bool is_own = member == parts_.driver.core().id();
+  if (is_own ? tally.abstains() : peer != tally.peers().end() ? peer->second.standing.abstains : Index())
+    return fail(Errc::invalid_argument, "that member has not run the command. Use `flotilla skip` to make it fail");
   if (std::ranges::count(holders, member) == 0 || (!is_own && peer == tally.peers().end()))
     return fail(Errc::invalid_argument, "that member is no voter, does not answer, or has no usable data");
-  if (is_own ? tally.abstains() : peer->second.standing.abstains)
-    return fail(Errc::invalid_argument, "that member has not run the command. Use `flotilla skip` to make it fail");
   const state::VoteChain& votes = is_own ? tally.own().chain : peer->second.votes;
   if (!votes.last()) return fail(Errc::overloaded, "that member has not voted yet");
   state::Decision decision{

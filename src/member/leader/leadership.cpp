@@ -53,6 +53,9 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, SharedBytes& entry
   // A follower answers not_leader instead, so that the caller asks the leader.
   if (auto split = parts_.second_cluster.refusal(); split && parts_.driver.core().role() == Role::leader)
     return fail(std::move(*split));
+  // The caller tries again until its deadline, and then knows that its call had no effect. The log stays short meanwhile.
+  if (parts_.tally.is_stuck() && !parts_.tally.own().voting.some_early)
+    return fail(Errc::proposal_dropped, "the command waits until a majority has confirmed the earlier ones");
   if (auto retired = retire_indexes(); !retired) return fail(retired.error());
   if (auto known = token_calls_.admit(entry, parts_.driver.core().last_index().next()); !known)
     return fail(known.error());

@@ -37,6 +37,7 @@ class Leadership {
     Space& space;
     Timekeeper& timekeeper;
     const Agreement& agreement;
+    const Tally& tally;
     Arbiter& arbiter;
     const SecondCluster& second_cluster;
     std::function<bool(std::size_t command_bytes)> find_larger_map;  ///< see Placement

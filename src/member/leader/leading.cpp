@@ -16,6 +16,7 @@ Leading::Leading(const Context& context, Driver& driver, Applying& applying, con
                    .space = space,
                    .timekeeper = timekeeper_,
                    .agreement = applying.agreement(),
+                   .tally = applying.tally(),
                    .arbiter = arbiter_,
                    .second_cluster = second_cluster,
                    .find_larger_map = [this](std::size_t bytes) { return placement_.find_larger_map(bytes); }},

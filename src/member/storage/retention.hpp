@@ -1,5 +1,5 @@
 // Decides how much of the log to keep: the entries that a restart needs, that slow followers may still need, and that a
-// running snapshot transfer or compaction has to catch up with.
+// running snapshot transfer or compaction has to catch up with. It also keeps those that a decision may have to name.
 #pragma once
 
 #include <utility>
@@ -22,6 +22,7 @@ class Retention {
     const Checkpoints& checkpoints;
     Compaction& compaction;
     Snapshots& snapshots;
+    const Tally& tally;
   };
   Retention(Parts parts, const Options& options) : parts_(parts), options_(options) {}
 

@@ -100,10 +100,9 @@ bool Snapshots::take_and_install(const std::function<void()>& installing) {
   }
   if (installing) installing();
   parts_.tally.set_installing(true);
-  const Index confirmed = backing ? std::min(backing->confirmed, received.index) : Index();
   parts_.applier.install(parts_.directory, received, *last_vote,
-                         [this, received, confirmed](Result<Applier::Report> progress) {
-                           installed(received, confirmed, std::move(progress));
+                         [this, received, backing](Result<Applier::Report> progress) {
+                           installed(received, backing, std::move(progress));
                          });
   return true;
 }
@@ -136,7 +135,8 @@ bool Snapshots::heal_this(const std::function<void()>& installing) {
   return take_and_install(installing);
 }
 
-void Snapshots::installed(const state::Applied& received, Index confirmed, Result<Applier::Report> progress) {
+void Snapshots::installed(const state::Applied& received, const std::optional<services::Backing>& backing,
+                          Result<Applier::Report> progress) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   if (progress) {
     parts_.compaction.abort(Error(Errc::stopped, "a snapshot has replaced the database, so no compaction is needed"));
@@ -155,6 +155,7 @@ void Snapshots::installed(const state::Applied& received, Index confirmed, Resul
   parts_.apply_queue.drop_until(received.index);
   ++installed_;
   fenced_ = false;
+  if (sender_) sender_->end_all("the database of this member was replaced");
   parts_.announcer.tell(LogLevel::info,
                         {.kind = MemberEvent::Kind::snapshot_installed,
                          .text = fmt::format("installed a snapshot that ends at entry {}", received.index.value),
@@ -166,7 +167,7 @@ void Snapshots::installed(const state::Applied& received, Index confirmed, Resul
   }
   core.applied(std::min(received.index, core.facts().delivered_index));
   on_installed_(*progress);
-  parts_.tally.confirm(confirmed);
+  parts_.tally.installed(backing, received.index);
 }
 
 std::optional<services::SnapshotSender::Receiver> Snapshots::receiver_of(NodeId id) const {

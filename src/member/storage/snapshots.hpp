@@ -67,7 +67,8 @@ class Snapshots {
   std::optional<MemberInfo> find(NodeId receiver) const;
   void sent(NodeId receiver, const raft::SnapshotMeta& meta);
   bool take_and_install(const std::function<void()>& installing);
-  void installed(const state::Applied& received, Index confirmed, Result<Applier::Report> progress);
+  void installed(const state::Applied& received, const std::optional<services::Backing>& backing,
+                 Result<Applier::Report> progress);
   std::optional<services::SnapshotSender::Receiver> receiver_of(NodeId id) const;
 
   const Context& context_;

@@ -60,7 +60,8 @@ Storage::Storage(const Context& context, Replication& replication, Applying& app
                   .driver = driver_,
                   .checkpoints = checkpoints_,
                   .compaction = compaction_,
-                  .snapshots = snapshots_},
+                  .snapshots = snapshots_,
+                  .tally = applying.tally()},
                  context.options) {}
 
 void Storage::compact(const Trouble& trouble, Compaction::Done done) {

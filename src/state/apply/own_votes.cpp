@@ -23,8 +23,11 @@ void drop_old_votes(OwnVotes::Copy& copy) {
 
 }  // namespace
 
-Voting Voting::of(const raft::Configuration& members, const Nodes& nodes, NodeId self) {
-  Voting voting{.all_vote = true, .is_only_voter = members.is_voter(self) && !members.has_other_voters(self)};
+Voting Voting::of(const Applied& applied, const Nodes& nodes, NodeId self) {
+  const raft::Configuration& members = applied.configuration;
+  Voting voting{.all_vote = true,
+                .is_only_voter = members.is_voter(self) && !members.has_other_voters(self),
+                .as_of = std::make_shared<const Applied>(applied)};
   for (const NodeId id : members.ids()) {
     const auto recorded = nodes.shapes.find(id);
     if (recorded == nodes.shapes.end()) continue;

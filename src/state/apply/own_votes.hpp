@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <mutex>
 #include <set>
 #include <span>
@@ -19,12 +20,13 @@ namespace flotilla::state {
 /// How the members of a configuration answer, by what they have recorded at their starts. A member that has recorded nothing
 /// yet has no calls, so it is left out.
 struct Voting {
-  bool all_vote = false;       ///< no voter runs release 1.2 or an earlier one
-  bool some_wait = false;      ///< a member holds its answers until they are confirmed
-  bool some_early = false;     ///< a member does not
-  bool is_only_voter = false;  ///< this member confirms its own votes
+  bool all_vote = false;                           ///< no voter runs release 1.2 or an earlier one
+  bool some_wait = false;                          ///< a member holds its answers until they are confirmed
+  bool some_early = false;                         ///< a member does not
+  bool is_only_voter = false;                      ///< this member confirms its own votes
+  std::shared_ptr<const Applied> as_of = nullptr;  ///< has that configuration, and its index
 
-  static Voting of(const raft::Configuration& members, const Nodes& nodes, NodeId self);
+  static Voting of(const Applied& applied, const Nodes& nodes, NodeId self);
   /// Whether callers rely on votes, so that none may be changed freely.
   bool is_binding() const { return all_vote && some_wait; }
 };

@@ -235,7 +235,7 @@ void StateMachine::publish_nodes() {
   auto nodes = std::make_shared<Nodes>(sessions_.nodes());
   nodes->versions = applied_.versions;
   nodes->decided = applied_.decided;
-  voting_ = Voting::of(applied_.configuration, *nodes, self_);
+  voting_ = Voting::of(applied_, *nodes, self_);
   const std::lock_guard lock(nodes_mutex_);
   nodes_ = std::move(nodes);
 }

@@ -28,10 +28,18 @@ void load(Members& members, std::size_t calls, const std::function<void()>& at_e
 
 TEST_SUITE_BEGIN("member.apply_interval");
 
+TEST_CASE("voters apply at once if answers wait for them, whatever apply_interval says") {
+  Members members([](MemberOptions& options) { options.apply_interval = 10s; });
+  load(members, 20, [] {});
+  members.scheduler.run_for(50ms);
+  CHECK(members.follower()->status().applied_index == members.leader()->status().last_index);
+}
+
 TEST_CASE("an idle follower applies all entries of one apply_interval together, and not later") {
   const std::chrono::milliseconds interval = 5ms;
   Members members([interval](MemberOptions& options) {
     options.apply_interval = interval;
+    options.confirm_answers = false;
     options.checkpoint_log_bytes = options.checkpoint_growth_bytes = 256u << 10;  // the map is small
   });
   SimMember* const follower = members.follower();
@@ -60,6 +68,7 @@ TEST_CASE("an idle follower applies all entries of one apply_interval together, 
 TEST_CASE("under load, a follower from which no one reads applies 20 intervals together, until a read comes") {
   Members members([](MemberOptions& options) {
     options.apply_interval = 5ms;
+    options.confirm_answers = false;
     options.subscribes = false;
     options.checkpoint_log_bytes = options.checkpoint_growth_bytes = 256u << 10;
   });
@@ -81,7 +90,10 @@ TEST_CASE("under load, a follower from which no one reads applies 20 intervals t
 }
 
 TEST_CASE("apply_interval does not delay calls, reads, full batches or the first command after a pause") {
-  Members members([](MemberOptions& options) { options.apply_interval = 10s; });
+  Members members([](MemberOptions& options) {
+    options.apply_interval = 10s;
+    options.confirm_answers = false;
+  });
   SimMember* const follower = members.follower();
   REQUIRE(follower != nullptr);
   const auto caught_up = [&] { return follower->status().applied_index >= members.leader()->status().applied_index; };

@@ -14,7 +14,9 @@ using namespace flotilla::sim;
 namespace {
 
 struct Agreeing : Supervised {
-  explicit Agreeing(std::size_t count = 3, std::uint64_t seed = 1) : Supervised(seed, count) {
+  explicit Agreeing(std::size_t count = 3, std::uint64_t seed = 1, bool confirms_answers = true)
+      : Supervised(seed, count) {
+    for (const auto& member : all) member->options().confirm_answers = confirms_answers;
     start_all();
     await_whole();
     for (std::size_t i = 0; i < count; ++i) {
@@ -217,7 +219,7 @@ TEST_CASE("a leader that differs passes its leadership on and heals") {
 }
 
 TEST_CASE("a leader that differs passes its leadership to a voter that does not") {
-  Agreeing members(5, 1);
+  Agreeing members(5, 1, false);         // so that the call on that leader ends
   std::size_t first = members.follower;  // the one that the leader asks first
   for (std::size_t i = 0; i < 5; ++i) {
     if (i != members.leader && members[i].id() < members[first].id()) first = i;
@@ -271,8 +273,8 @@ TEST_CASE("a member that differs does not become leader if another voter can (P8
   }
 }
 
-TEST_CASE("without a majority, no member is fenced, and all say who differs and where") {
-  Agreeing members(2);
+TEST_CASE("without a majority and without confirmed answers, no member is fenced, and all say who differs and where") {
+  Agreeing members(2, 1, false);
   members.warnings.clear();
   members[0].misapply();
   members.write(0, 1);
@@ -292,13 +294,13 @@ TEST_CASE("without a majority, no member is fenced, and all say who differs and 
 
 TEST_CASE("a member of a cluster whose replay changes results starts without serving, and heals (P8)") {
   Agreeing members;
-  members[members.follower].misapply();
   members.write(members.leader, 1);
+  const Index entry = members[members.leader].status().applied_index;
   members.write(members.leader, 1);
   members.scheduler.run_for(100ms);
   members[members.follower].kill();
   members[members.follower].lose_redo_log();
-  members[members.follower].correct();
+  members[members.follower].misapply(entry);
   members.start(members.follower);
   CHECK_FALSE(members.is_readable(members.follower));
   CHECK(members.until(1s, [&] { return members.is_fenced(members.follower); }));
@@ -314,15 +316,14 @@ TEST_CASE("a member of a cluster whose replay changes results starts without ser
 TEST_CASE("a member that waits for its data after a start does not become leader, and its previous program can go on") {
   Agreeing members;
   SimMember& member = members[members.follower];
-  member.misapply();
   members.write(members.leader, 200);
+  const Index entry = members[members.leader].status().applied_index;
   members.scheduler.run_for(20ms);
   members.write(members.leader, 1);
   members.scheduler.run_for(20ms);
   member.kill();
   member.lose_redo_log();
-  const Index entry = member.misapplied();
-  member.correct();
+  member.misapply(entry);
   member.options().batch_entries_max = 1;  // so that it commits entries before it finds the difference
   members[members.leader].pause_copies(members.scheduler.now() + 60s);
   members.start(members.follower);
@@ -331,7 +332,7 @@ TEST_CASE("a member that waits for its data after a start does not become leader
   members.scheduler.run_for(5s);
   CHECK(members[members.leader].status().role == Role::leader);
   member.kill();
-  member.misapply(entry);
+  member.correct();
   members.start(members.follower);
   CHECK(members.is_readable(members.follower));
 }

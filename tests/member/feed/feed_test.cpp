@@ -192,7 +192,7 @@ TEST_CASE("a subscriber that continues after a power loss begins with a view if 
 }
 
 TEST_CASE("a subscriber that has heard wrong changes gets a view when it continues on another member") {
-  testing::Cluster cluster(commands());
+  testing::Cluster cluster(commands(), {.options = {.confirm_answers = false}});
   const std::size_t leader = *cluster.leader(), wrong = (leader + 1) % 3, other = (leader + 2) % 3;
   cluster.close(wrong);
   cluster.set_program(wrong, with_wrong_put());
@@ -240,7 +240,7 @@ TEST_CASE("a handler that stops in the middle of its changes can continue after 
 }
 
 TEST_CASE("a subscriber hears when the wrong database of its member was replaced, even if no command ran since") {
-  testing::Cluster cluster(commands());
+  testing::Cluster cluster(commands(), {.options = {.confirm_answers = false}});
   const std::size_t wrong = *cluster.leader() == 2 ? 1 : 2;
   cluster.close(wrong);
   cluster.set_program(wrong, with_wrong_put());

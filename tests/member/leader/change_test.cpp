@@ -95,7 +95,7 @@ TEST_CASE("the decoder refuses changes with invalid values") {
   CHECK_FALSE(decode_change(bytes(5, 1, 1, 513)));
   CHECK_FALSE(decode_change(bytes(5, 1, 2, 1)));
   CHECK_FALSE(decode_change(bytes(0, 1, 1, 1)));  // a join has its own frame
-  CHECK_FALSE(decode_change(bytes(7, 1, 1, 1)));
+  CHECK_FALSE(decode_change(bytes(9, 1, 1, 1)));
   CHECK_FALSE(decode_change(bytes(1, 0, 0, 1)));
   CHECK_FALSE(decode_change(bytes(4, 2, 1, 1)));
 }

@@ -78,6 +78,7 @@ TEST_CASE("a member catches up although a snapshot includes entries that apply_i
   Members members([](MemberOptions& options) {
     short_log(options);
     options.apply_interval = 5s;
+    options.confirm_answers = false;
   });
   SimMember& leader = *members.leader();
   SimMember& late = *members.follower();
