@@ -6,6 +6,7 @@
 
 #include "base/build_id.hpp"
 #include "base/log_sink.hpp"
+#include "datadir/layout.hpp"
 #include "datadir/skip.hpp"
 #include "state/apply/own_votes.hpp"
 
@@ -20,10 +21,6 @@ bool is_open(const state::EntryId& id, state::Store& store, log::Log& log) {
 }
 
 }  // namespace
-
-std::string abstained_path(const std::filesystem::path& data_dir) {
-  return data_dir / "abstained";
-}
 
 Result<std::optional<Abstention>> read_abstention(files::FileSystem& files, const std::filesystem::path& data_dir) {
   const auto text = files::read_file(files, abstained_path(data_dir));

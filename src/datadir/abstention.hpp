@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <filesystem>
 #include <optional>
-#include <string>
 
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
@@ -21,7 +20,6 @@ struct Abstention {
   std::uint64_t build = 0;  ///< the one that the entry has crashed or hung
 };
 
-std::string abstained_path(const std::filesystem::path& data_dir);
 /// Errors: damaged, or those of the file system.
 Result<std::optional<Abstention>> read_abstention(files::FileSystem& files, const std::filesystem::path& data_dir);
 [[nodiscard]] Result<void> write_abstention(files::FileSystem& files, const std::filesystem::path& data_dir,

@@ -31,6 +31,11 @@ inline std::string votes_path(const std::filesystem::path& data_dir) {
   return data_dir / "votes";
 }
 
+/// The file of an Abstention.
+inline std::string abstained_path(const std::filesystem::path& data_dir) {
+  return data_dir / "abstained";
+}
+
 /// Creates the directory and the missing ones above it.
 Result<void> make_durably(files::FileSystem& files, const std::filesystem::path& data_dir);
 /// Makes everything durable that a later start needs. A member has synced what it wrote, but `cp` and `mv` sync nothing.

@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "datadir/abstention.hpp"
 #include "datadir/directory_lock.hpp"
 #include "datadir/layout.hpp"
 #include "datadir/redo_owner.hpp"

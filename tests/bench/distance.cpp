@@ -68,13 +68,14 @@ nanoseconds measure_sync(const std::filesystem::path& path) {
   return time;
 }
 
-std::vector<DB> form_cluster(const std::filesystem::path& directory, const Dial& dial) {
+std::vector<DB> form_cluster(const std::filesystem::path& directory, const Dial& dial, bool confirms) {
   std::vector<DB> members;
   for (int i = 0; i < 3; ++i) {
     Options options;
     options.data_dir = directory / std::to_string(i);
     options.listen = "127.0.0.1:0";
     options.dial = dial;
+    options.confirm_answers = confirms;
     options.bootstrap = i == 0;
     if (i > 0) options.join = {members.front().status().listen};
     members.push_back(DB::open(options, standard_commands()).value());
@@ -91,10 +92,10 @@ std::vector<DB> form_cluster(const std::filesystem::path& directory, const Dial&
   return members;
 }
 
-void measure(const std::filesystem::path& directory, milliseconds distance, milliseconds time) {
+void measure(const std::filesystem::path& directory, milliseconds distance, bool confirms, milliseconds time) {
   const Dial dial = [distance](const Address& address) { return dial_far(address, distance); };
   std::filesystem::create_directory(directory);
-  std::vector<DB> members = form_cluster(directory, dial);
+  std::vector<DB> members = form_cluster(directory, dial, confirms);
   const auto leader = std::ranges::find_if(members, &DB::is_leader);
   require(leader != members.end(), "the cluster has lost its leader");
   const auto in_ms = [](nanoseconds duration) { return microseconds(duration) / 1000; };
@@ -102,8 +103,8 @@ void measure(const std::filesystem::path& directory, milliseconds distance, mill
   const double sync = in_ms(measure_sync(directory / "sync"));
   const Latencies puts = call(*leader, 1, std::string(100, 'v'), time).value();
   const double median = in_ms(percentile(puts, 0.5));
-  fmt::print("{:>8}{:>12.2f}{:>8.2f}{:>8}{:>10.2f}{:>10.2f}{:>8.2f}\n", distance.count(), round_trip, sync, puts.size(),
-             median, in_ms(percentile(puts, 0.99)), median / (round_trip + sync));
+  fmt::print("{:>8}{:>11}{:>12.2f}{:>8.2f}{:>8}{:>10.2f}{:>10.2f}{:>8.2f}\n", distance.count(), confirms, round_trip,
+             sync, puts.size(), median, in_ms(percentile(puts, 0.99)), median / (round_trip + sync));
 }
 
 }  // namespace
@@ -124,11 +125,13 @@ int main(int count, char** words) {
   try {
     fmt::print(
         "3 members far apart, 1 caller of the leader, put. Times: milliseconds. Ratio: p50 / (round trip + sync).\n");
-    fmt::print("{:>8}{:>12}{:>8}{:>8}{:>10}{:>10}{:>8}\n", "delay", "round trip", "sync", "puts", "p50", "p99",
-               "ratio");
+    fmt::print("{:>8}{:>11}{:>12}{:>8}{:>8}{:>10}{:>10}{:>8}\n", "delay", "confirmed", "round trip", "sync", "puts",
+               "p50", "p99", "ratio");
     for (const milliseconds distance : {20ms, 80ms}) {
-      measure(std::filesystem::path(directory) / std::to_string(distance.count()), distance,
-              milliseconds(static_cast<std::int64_t>(seconds * 1000)));
+      for (const bool confirms : {true, false}) {
+        measure(std::filesystem::path(directory) / fmt::format("{}-{}", distance.count(), confirms), distance, confirms,
+                milliseconds(static_cast<std::int64_t>(seconds * 1000)));
+      }
     }
   } catch (const std::exception& thrown) {
     fmt::print(stderr, "distance: {}\n", thrown.what());

@@ -101,9 +101,9 @@ Result<raft::Core::Position> Arbiter::append(const state::Decision& decision) {
 
 Result<state::Decision> Arbiter::keep_data_of(NodeId member) {
   const Tally& tally = parts_.confirming.tally();
-  const auto& obstacle = parts_.confirming.obstacle();
-  if (!obstacle || *obstacle != Errc::diverged || !tally.is_stuck())
-    return fail(Errc::invalid_argument, "no answers wait for a decision");
+  const auto dissents = [](const auto& peer) { return peer.second.differs || peer.second.standing.abstains; };
+  if (!tally.is_stuck() || !(tally.overruled_at() || tally.abstains() || std::ranges::any_of(tally.peers(), dissents)))
+    return fail(Errc::invalid_argument, "there is nothing to decide, because a majority of the voters agrees");
   const auto holders = parts_.confirming.holders();
   const auto peer = tally.peers().find(member);
   const bool is_own = member == parts_.driver.core().id();

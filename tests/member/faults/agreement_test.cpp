@@ -316,7 +316,7 @@ TEST_CASE("a member of a cluster whose replay changes results starts without ser
 TEST_CASE("a member that waits for its data after a start does not become leader, and its previous program can go on") {
   Agreeing members;
   SimMember& member = members[members.follower];
-  members.write(members.leader, 200);
+  members.write(members.leader, 3);
   const Index entry = members[members.leader].status().applied_index;
   members.scheduler.run_for(20ms);
   members.write(members.leader, 1);
