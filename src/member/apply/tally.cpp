@@ -1,6 +1,7 @@
 #include "member/apply/tally.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <limits>
 #include <utility>
 
@@ -180,18 +181,30 @@ bool Tally::overrules(NodeId member) const {
   return peer != nullptr && (overruled_by(*peer) || (overruled_by_decision() && is_chosen(member)));
 }
 
+/// Returns the configurations in which a majority may confirm the first entry that is not confirmed, or none if this member does
+/// not know them all.
+std::vector<raft::Configuration> Tally::open_configurations() const {
+  if (core_.configuration_index() <= own_.confirmed) return {core_.configuration()};
+  auto at = own_.configurations->upper_bound(own_.confirmed);
+  if (at == own_.configurations->begin()) return {};
+  std::vector<raft::Configuration> open;
+  for (--at; at != own_.configurations->end(); ++at) open.push_back(at->second);
+  // The voters change again only after a confirmation, so any that this member has yet to apply are those of the newest one.
+  open.push_back(core_.configuration());
+  return open;
+}
+
 void Tally::track_progress(Index confirmed_before) {
   const bool is_confirmed = own_.confirmed >= own_.chain.last() && !abstains_;
   if (is_confirmed || own_.confirmed != confirmed_before) unconfirmed_since_.reset();
   if (!is_confirmed && !unconfirmed_since_) unconfirmed_since_ = loop_.now();
   const raft::Configuration& members = core_.configuration();
   const Index index = core_.configuration_index();
-  if (index <= own_.confirmed && confirmed_configuration_ != members) confirmed_configuration_ = members;
-  if (const auto& applied = own_.voting.as_of; !confirmed_configuration_ && applied && applied->configuration_index &&
-                                               applied->configuration_index <= own_.confirmed)
-    confirmed_configuration_ = applied->configuration;
-  const bool is_settled =
-      index <= own_.confirmed || (confirmed_configuration_ && have_same_voters(*confirmed_configuration_, members));
+  bool is_settled = index <= own_.confirmed;
+  if (!is_settled) {
+    const auto open = open_configurations();
+    is_settled = !open.empty() && std::ranges::all_of(open, std::bind_front(have_same_voters, members));
+  }
   settled_configuration_ = !own_.voting.is_binding() ? every_index : is_settled ? index : Index();
 }
 
@@ -221,8 +234,7 @@ Dispute Tally::dispute() const {
     if (dispute.reopened && peer.standing.has_named_data) dispute.digests[id] = *dispute.reopened;
     if (peer.standing.abstains == entry) dispute.abstaining[id] = peer.standing.build;
   }
-  // The voters change again only after a confirmation, so there are at most two such configurations.
-  if (confirmed_configuration_) dispute.configurations = {*confirmed_configuration_, core_.configuration()};
+  dispute.configurations = open_configurations();
   return dispute;
 }
 

@@ -90,6 +90,7 @@ class Tally {
   Index overruled_by(const Peer& peer) const;
   Index majority_index() const;
   Index check_results(Index confirmed);
+  std::vector<raft::Configuration> open_configurations() const;
   void track_progress(Index confirmed_before);
 
   const Loop& loop_;
@@ -110,7 +111,6 @@ class Tally {
   Index overruled_at_;
   std::optional<Duration> unconfirmed_since_;
   Index settled_configuration_;
-  std::optional<raft::Configuration> confirmed_configuration_;  ///< the newest one that this run has seen confirmed
 };
 
 }  // namespace flotilla::member

@@ -1,6 +1,7 @@
 #include "state/apply/own_votes.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/codec.hpp"
@@ -23,11 +24,8 @@ void drop_old_votes(OwnVotes::Copy& copy) {
 
 }  // namespace
 
-Voting Voting::of(const Applied& applied, const Nodes& nodes, NodeId self) {
-  const raft::Configuration& members = applied.configuration;
-  Voting voting{.all_vote = true,
-                .is_only_voter = members.is_voter(self) && !members.has_other_voters(self),
-                .as_of = std::make_shared<const Applied>(applied)};
+Voting Voting::of(const raft::Configuration& members, const Nodes& nodes, NodeId self) {
+  Voting voting{.all_vote = true, .is_only_voter = members.is_voter(self) && !members.has_other_voters(self)};
   for (const NodeId id : members.ids()) {
     const auto recorded = nodes.shapes.find(id);
     if (recorded == nodes.shapes.end()) continue;
@@ -56,12 +54,20 @@ void OwnVotes::keep(files::FileSystem& files, std::string path, bool waits) {
   const Index checkpoint{in.u64()};
   const Index confirmed{in.u64()};
   const Index early_through{in.u64()};
+  Configurations configurations = *own_.configurations;
+  for (std::uint32_t count = in.u32(); count > 0; --count) {
+    const Index index{in.u64()};
+    const auto configuration = raft::decode_configuration(in.bytes());
+    if (!configuration) return;
+    configurations.emplace(index, *configuration);
+  }
   const auto chain = VoteChain::decode(in);
   if (!chain || checkpoint != own_.chain.last() || confirmed > checkpoint) return;
   if (!chain->empty() &&
       (chain->last() != checkpoint || chain->digest_at(checkpoint) != own_.chain.digest_at(checkpoint)))
     return;
   if (!chain->empty()) own_.chain = *chain;
+  own_.configurations = std::make_shared<Configurations>(std::move(configurations));
   own_.confirmed = confirmed;
   own_.early_through = early_through;
   released_ = confirmed.value;
@@ -74,6 +80,9 @@ void OwnVotes::save(Index checkpoint) const {
     if (files_ == nullptr || own_.voting.is_only_voter) return;
     const Index confirmed = std::min(own_.confirmed, checkpoint);
     Encoder(body).u64(checkpoint.value).u64(confirmed.value).u64(std::min(own_.early_through, checkpoint).value);
+    const Configurations known(own_.configurations->begin(), own_.configurations->upper_bound(checkpoint));
+    Encoder(body).u32(static_cast<std::uint32_t>(known.size()));
+    for (const auto& [index, configuration] : known) Encoder(body).u64(index.value).bytes(raft::encode(configuration));
     const Index from = own_.chain.has(checkpoint) ? std::max(confirmed, own_.chain.first()) : checkpoint.next();
     own_.chain.encode(body, from, checkpoint);
   }
@@ -89,6 +98,7 @@ void OwnVotes::use(const DigestAt& last, const Voting& voting) {
     own_.chain = VoteChain(last.index, {.digest = last.digest});
     own_.confirmed = {};
     own_.early_through = last.index;
+    own_.configurations = std::make_shared<Configurations>();
     ++own_.database;
     replaced_by_ = last;
     released_before_replacement_ = released();
@@ -103,6 +113,15 @@ void OwnVotes::add(std::span<const Vote> votes, const Voting& voting) {
   own_.voting = voting;
   for (const Vote& vote : votes) own_.chain.add(own_.chain.last().next(), vote);
   settle();
+}
+
+void OwnVotes::add_configuration(Index index, const raft::Configuration& configuration) {
+  const std::lock_guard lock(mutex_);
+  if (configuration.members.empty()) return;
+  Configurations known = *own_.configurations;
+  known.emplace(index, configuration);
+  while (known.size() > 1 && std::next(known.begin())->first <= own_.confirmed) known.erase(known.begin());
+  own_.configurations = std::make_shared<Configurations>(std::move(known));
 }
 
 void OwnVotes::stand_by(const DigestAt& vote) {
@@ -134,6 +153,7 @@ void OwnVotes::update(Copy& copy) const {
     copy.confirmed = own_.confirmed;
     copy.early_through = own_.early_through;
     copy.voting = own_.voting;
+    copy.configurations = own_.configurations;
   }
   drop_old_votes(copy);
 }

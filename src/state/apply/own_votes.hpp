@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -20,13 +21,12 @@ namespace flotilla::state {
 /// How the members of a configuration answer, by what they have recorded at their starts. A member that has recorded nothing
 /// yet has no calls, so it is left out.
 struct Voting {
-  bool all_vote = false;                           ///< no voter runs release 1.2 or an earlier one
-  bool some_wait = false;                          ///< a member holds its answers until they are confirmed
-  bool some_early = false;                         ///< a member does not
-  bool is_only_voter = false;                      ///< this member confirms its own votes
-  std::shared_ptr<const Applied> as_of = nullptr;  ///< has that configuration, and its index
+  bool all_vote = false;       ///< no voter runs release 1.2 or an earlier one
+  bool some_wait = false;      ///< a member holds its answers until they are confirmed
+  bool some_early = false;     ///< a member does not
+  bool is_only_voter = false;  ///< this member confirms its own votes
 
-  static Voting of(const Applied& applied, const Nodes& nodes, NodeId self);
+  static Voting of(const raft::Configuration& members, const Nodes& nodes, NodeId self);
   /// Whether callers rely on votes, so that none may be changed freely.
   bool is_binding() const { return all_vote && some_wait; }
 };
@@ -40,12 +40,17 @@ class OwnVotes {
   /// Older votes are forgotten even if they are not confirmed. That is safe, because a digest includes all earlier ones.
   static constexpr std::size_t votes_max = std::size_t{1} << 18;
 
+  /// Consecutive configurations, by the indexes of their entries.
+  using Configurations = std::map<Index, raft::Configuration>;
+
   struct Copy {
     VoteChain chain;
     Index confirmed;
     Index early_through;         ///< a member may have answered entries up to here before they were confirmed
     std::uint64_t database = 0;  ///< grows whenever the chain begins anew
     Voting voting;
+    /// Those that this member has applied. It forgets one only if a later one is confirmed, or if the chain begins anew.
+    std::shared_ptr<const Configurations> configurations = std::make_shared<Configurations>();
   };
 
   /// From now on, answers wait for votes if `waits` is set and the cluster can vote. save() writes to `path`, and this takes
@@ -58,6 +63,8 @@ class OwnVotes {
   void use(const DigestAt& last, const Voting& voting);
   /// `voting` is as of the last of these votes, which follow the earlier ones.
   void add(std::span<const Vote> votes, const Voting& voting);
+  /// The entry at `index`, which this member has applied, holds this configuration.
+  void add_configuration(Index index, const raft::Configuration& configuration);
   /// This member has applied entries up to `vote` in an earlier run, and can no longer repeat them. Its vote still counts.
   void stand_by(const DigestAt& vote);
   /// Brings a copy up to date.

@@ -46,6 +46,7 @@ void StateMachine::use(Applied applied, Sessions sessions) {
   deferred_work_.early_timers.clear();
   publish_nodes();
   votes_.use({applied_.index, applied_.digest}, voting_);
+  votes_.add_configuration(applied_.configuration_index, applied_.configuration);
   publish_applied();
 }
 
@@ -143,6 +144,12 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
       if (const Applied& last = batch.applied(); sink_ != nullptr)
         sink_->committed(
             {{applied_.index, applied_.digest}, {last.index, last.digest}, last.time, schema, effects_.records()});
+      for (const raft::Entry& entry : entries) {
+        if (entry.index > batch.applied().configuration_index) break;
+        if (entry.type != raft::EntryType::configuration) continue;
+        if (const auto members = raft::decode_configuration(entry.payload.view()))
+          votes_.add_configuration(entry.index, *members);
+      }
       committed(database.environment(), batch);
       return {};
     }
@@ -235,7 +242,7 @@ void StateMachine::publish_nodes() {
   auto nodes = std::make_shared<Nodes>(sessions_.nodes());
   nodes->versions = applied_.versions;
   nodes->decided = applied_.decided;
-  voting_ = Voting::of(applied_, *nodes, self_);
+  voting_ = Voting::of(applied_.configuration, *nodes, self_);
   const std::lock_guard lock(nodes_mutex_);
   nodes_ = std::move(nodes);
 }
