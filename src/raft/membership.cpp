@@ -80,8 +80,8 @@ std::optional<Error> Core::State::refuse_change(const Configuration& wanted) con
   }
   if (configuration_index() > settled_configuration && voters_changed(configuration().members, wanted.members) > 0) {
     return Error(Errc::overloaded,
-                 "no majority has confirmed the entries up to the last change of members. This one was not started. "
-                 "Check the status, and try again");
+                 "no majority has confirmed the last change of members, or the voters differ about a later entry. This "
+                 "change was not started. Check the status, and try again");
   }
   if (!would_have_quorum(wanted))
     return Error(

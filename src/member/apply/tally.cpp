@@ -194,6 +194,14 @@ std::vector<raft::Configuration> Tally::open_configurations() const {
   return open;
 }
 
+/// Whether a voter is known to differ or to abstain after the last confirmed entry.
+bool Tally::has_conflict() const {
+  return abstains_ > own_.confirmed || std::ranges::any_of(peers_, [this](const auto& one) {
+           const auto& [id, peer] = one;
+           return std::max(peer.differs, peer.standing.abstains) > own_.confirmed && core_.configuration().is_voter(id);
+         });
+}
+
 void Tally::track_progress(Index confirmed_before) {
   const bool is_confirmed = own_.confirmed >= own_.chain.last() && !abstains_;
   if (is_confirmed || own_.confirmed != confirmed_before) unconfirmed_since_.reset();
@@ -205,6 +213,8 @@ void Tally::track_progress(Index confirmed_before) {
     const auto open = open_configurations();
     is_settled = !open.empty() && std::ranges::all_of(open, std::bind_front(have_same_voters, members));
   }
+  // A decision has to count the former voters too, and a voter that has left would be absent for good.
+  if (has_conflict()) is_settled = false;
   settled_configuration_ = !own_.voting.is_binding() ? every_index : is_settled ? index : Index();
 }
 

@@ -91,6 +91,7 @@ class Tally {
   Index majority_index() const;
   Index check_results(Index confirmed);
   std::vector<raft::Configuration> open_configurations() const;
+  bool has_conflict() const;
   void track_progress(Index confirmed_before);
 
   const Loop& loop_;
