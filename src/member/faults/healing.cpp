@@ -98,8 +98,8 @@ void Healing::replace_database() {
   if (core.role() == Role::leader) return transfer_leadership();
   const Tally& tally = parts_.tally;
   const auto fence = [&] {
-    if (reason_ || tally.abstains()) return;
     const Index entry = tally.overruled_at();
+    if (reason_ || (tally.abstains() && tally.abstains() <= entry)) return;  // it has not run that entry
     begin(Error(Errc::diverged, fmt::format("the cluster has chosen other data for entry {}", entry.value)), entry);
   };
   if (parts_.snapshots.heal_this(fence) || !core.leader_id()) return;
