@@ -11,6 +11,7 @@
 #include "base/log_sink.hpp"
 #include "base/printable.hpp"
 #include "flotilla/detail/cause.hpp"
+#include "raft/quorum.hpp"
 #include "state/values/run_notes.hpp"
 
 namespace flotilla::member {
@@ -122,15 +123,18 @@ std::string Confirming::name_of(Index entry) {
 
 std::vector<NodeId> Confirming::holders() const {
   const raft::Core& core = driver_.core();
-  Index newest_vote = tally_.own().chain.last();
-  for (const auto& [id, peer] : tally_.peers()) newest_vote = std::max(newest_vote, peer.votes.last());
-  // A snapshot must include all that its receiver has applied.
+  // A snapshot must include all that its receiver has applied, so a member that abstains may be unable to serve a majority.
   const auto stays_behind = [&](NodeId id) {
     const auto peer = tally_.peers().find(id);
     const Index abstains = id == core.id()                ? tally_.abstains()
                            : peer == tally_.peers().end() ? Index()
                                                           : peer->second.standing.abstains;
-    return abstains && abstains <= newest_vote;
+    const auto can_receive = [&](NodeId other) -> std::optional<bool> {
+      const auto receiver = tally_.peers().find(other);
+      if (other == core.id()) return tally_.own().chain.last() < abstains;
+      return receiver != tally_.peers().end() && receiver->second.votes.last() < abstains;
+    };
+    return abstains && raft::quorum_vote(core.configuration(), can_receive) != raft::VoteResult::won;
   };
   std::vector<NodeId> ids = core.configuration().ids();
   std::erase_if(ids, [&](NodeId id) {
