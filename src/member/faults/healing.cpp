@@ -19,6 +19,16 @@ constexpr Duration ask_interval = std::chrono::seconds(1);
 constexpr Duration relapse_time = std::chrono::hours(1);
 constexpr Duration pause_max = std::chrono::minutes(10);
 
+/// Whether another member has its vote for a disputed entry, while the votes of this one begin later, as after a snapshot. Only
+/// a leader that has such a vote can decide.
+bool knows_earlier_dispute(const Tally& tally, const Tally::Peer& peer) {
+  const Index entry = peer.standing.confirmed.next();
+  const auto differs = [](const auto& other) { return static_cast<bool>(other.second.differs); };
+  return peer.standing.is_stuck && !peer.standing.is_void && peer.votes.has(entry) && entry > tally.own().confirmed &&
+         entry <= tally.own().chain.first() && peer.votes.first() < tally.own().chain.first() &&
+         std::ranges::any_of(tally.peers(), differs);
+}
+
 }  // namespace
 
 void Healing::begin(const Error& why, Index at_least, bool outvoted) {
@@ -87,8 +97,11 @@ void Healing::tick() {
   if (reason_ || parts_.tally.overruled_at()) return replace_database();
   // Others need a copy before their votes count, and this leader could only give them one that ends too early.
   const auto needs_copy = [](const auto& peer) { return peer.second.standing.is_void; };
-  if (parts_.tally.abstains() && parts_.tally.is_stuck() && parts_.driver.core().role() == Role::leader &&
-      std::ranges::any_of(parts_.tally.peers(), needs_copy))
+  const Tally& tally = parts_.tally;
+  if (!tally.is_stuck() || parts_.driver.core().role() != Role::leader) return;
+  const auto judges_better = [&](const auto& peer) { return knows_earlier_dispute(tally, peer.second); };
+  if ((tally.abstains() && std::ranges::any_of(tally.peers(), needs_copy)) ||
+      std::ranges::any_of(tally.peers(), judges_better))
     transfer_leadership();
 }
 
@@ -133,8 +146,9 @@ void Healing::transfer_leadership() {
     const Tally& tally = parts_.tally;
     if (reason_ || tally.overruled_at()) return reason_ || tally.overrules(id);
     const auto peer = tally.peers().find(id);
-    return peer != tally.peers().end() && !peer->second.standing.is_void &&
-           peer->second.votes.last() >= tally.abstains();
+    if (peer == tally.peers().end() || peer->second.standing.is_void) return false;
+    return knows_earlier_dispute(tally, peer->second) ||
+           (tally.abstains() && peer->second.votes.last() >= tally.abstains());
   });
 }
 
