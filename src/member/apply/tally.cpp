@@ -241,6 +241,14 @@ Dispute Tally::dispute() const {
     // A member whose data has differed before this entry may replace it with any other.
     if (counting(id) == nullptr || std::max(peer.shared, peer.standing.confirmed) < own_.confirmed) continue;
     if (const auto digest = peer.shared >= entry ? own : peer.votes.digest_at(entry)) dispute.digests[id] = *digest;
+    // The votes of a member begin with its last snapshot. Its earlier ones are those of any member that has the same data there.
+    for (const auto& known : peers_) {
+      const Peer& other = known.second;
+      const Index first = peer.votes.first();
+      if (first > entry && peer.votes.has(first) && other.votes.has(entry) &&
+          other.votes.digest_at(first) == peer.votes.digest_at(first))
+        dispute.digests[id] = other.votes.at(entry).digest;
+    }
     if (dispute.reopened && peer.standing.has_named_data) dispute.digests[id] = *dispute.reopened;
     if (peer.standing.abstains == entry) dispute.abstaining[id] = peer.standing.build;
   }
