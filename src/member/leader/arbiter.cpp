@@ -43,11 +43,20 @@ void Arbiter::tick() {
 
 std::optional<state::Decision> Arbiter::reopening(const state::Decision& open) const {
   const Tally& tally = parts_.confirming.tally();
-  if (open.kind != state::Decision::Kind::choose || open.is_by_operator ||
+  // Any member that has not run a failed entry gets its data without a snapshot. So a failure stays, unless such a member
+  // abstains from a later entry that the others have already run.
+  const auto stops_early = [&](const auto& peer) {
+    return peer.second.standing.abstains && tally.is_chosen(peer.first);
+  };
+  const bool is_cut_short = (tally.abstains() && tally.is_chosen(parts_.driver.core().id())) ||
+                            std::ranges::any_of(tally.peers(), stops_early);
+  if ((open.kind == state::Decision::Kind::fail && !is_cut_short) || open.is_by_operator ||
       std::ranges::any_of(parts_.confirming.holders(), [&](NodeId id) { return tally.is_chosen(id); }))
     return std::nullopt;
   state::Decision decision = open;
   decision.kind = state::Decision::Kind::reopen;
+  decision.skipped.clear();
+  decision.input = {.command = open.input.command};
   return decision;
 }
 
