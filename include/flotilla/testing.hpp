@@ -110,6 +110,12 @@ struct ClusterOptions {
   Options options = {};
   /// Receives the log lines of all members, each with the simulated time and the number of the member. Default: none.
   LogSink log_sink = {};
+  /// Other builds of the program, whose commands were edited without a new version. A member that run_with_faults() has stopped
+  /// starts again with any of them, or with the first program.
+  std::vector<Commands> edits = {};
+  /// Lets a command behave differently between members. settle() then checks instead that each result that a caller got belongs
+  /// to the final history. run_with_faults() causes no power loss then, because that can take a member's newest votes with it.
+  bool allow_differences = false;
 };
 
 /// A cluster in one thread of this process. Members are numbered from 0. Time passes only inside functions that say so.
@@ -199,6 +205,12 @@ class Cluster {
   void isolate(std::size_t member);
   /// Connects all members again.
   void reconnect();
+  /// Call this in a command. It ends the process of the member that runs the command, as a segmentation fault does. A supervisor
+  /// starts that member again after a moment. It works by throwing StopMember, which the command must let pass.
+  [[noreturn]] static void crash();
+  /// Call this in a command, in place of the system clock. It returns the simulated clock of the member that runs the command,
+  /// which is a second ahead of that of the member before it.
+  static std::chrono::system_clock::time_point clock();
   /// Lets time pass while members crash, lose power, restart, pause and get disconnected from each other. Members may
   /// still be down or separated at the end.
   void run_with_faults(std::chrono::nanoseconds span);
@@ -206,7 +218,8 @@ class Cluster {
   /// Connects and starts all members, lets time pass until all earlier calls have ended and all members have applied
   /// the same commands, and compares their tables. Errors:
   /// - diverged: a command behaved differently on one member than on another, or when it ran again after a restart. The
-  ///   message names the first such command and the difference. Also if an index differs from its rows.
+  ///   message names the first such command and the difference. Also if an index differs from its rows. With
+  ///   ClusterOptions::allow_differences: a result that a caller got does not belong to the final history.
   /// - timeout: the members do not reach the same state within ten simulated minutes. The message says why. First stop
   ///   clients and timers that call commands every few milliseconds, because they keep the members from catching up.
   /// - any error from starting a member.

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "base/built_in.hpp"
 #include "db/open/option_checks.hpp"
 #include "db/tokens/callers.hpp"
 #include "flotilla/testing.hpp"
@@ -15,6 +16,7 @@
 #include "state/migration/driver.hpp"
 #include "state/store.hpp"
 #include "state/txn/read_value.hpp"
+#include "testing/final_history.hpp"
 #include "testing/machine.hpp"
 #include "testing/referee.hpp"
 #include "testing/sim_loop.hpp"
@@ -33,6 +35,32 @@ constexpr Duration settled_limit = 10min;
 
 std::string host_of(std::size_t member) {
   return fmt::format("10.0.0.{}", member + 1);
+}
+
+/// Where a command runs.
+struct Site {
+  Machine* machine = nullptr;
+  std::size_t member = 0;
+};
+thread_local Site current_site;
+
+const Site& site_of_command() {
+  if (current_site.machine == nullptr)
+    throw std::logic_error("only a command that a Cluster runs may call this function");
+  return current_site;
+}
+
+Commands running_at(const Site& site, const Commands& commands) {
+  return state::wrapped(commands, [&site](const std::string&, const CommandFn& command) -> CommandFn {
+    return [site, command](WriteTxn& txn, const Args& args) {
+      struct Restorer {
+        Site before;
+        ~Restorer() { current_site = before; }
+      };
+      const Restorer restorer{std::exchange(current_site, site)};
+      return command(txn, args);
+    };
+  });
 }
 
 }  // namespace
@@ -56,6 +84,8 @@ struct Cluster::Parts {
   void add(std::size_t member, const Commands& commands, const ClusterOptions& options);
   Result<void> start(std::size_t member);
   void start_later(std::size_t member);
+  void supervise(std::size_t member);
+  void use(std::size_t member, const Commands& commands, std::size_t build);
   template <class Function>
   auto noting_exceptions(Function function);
   template <class Pass>
@@ -68,6 +98,10 @@ struct Cluster::Parts {
   SimScheduler scheduler;
   SimNetwork network{scheduler};
   Referee referee;
+  std::optional<FinalHistory> history;  ///< with ClusterOptions::allow_differences
+  std::vector<Commands> builds;         ///< the first program, and its edits
+  std::size_t programs_set = 0;         ///< each call of set_program() counts as another build
+  std::vector<bool> crashed;            ///< of each member: whether its last run has ended by itself
   std::vector<std::unique_ptr<Machine>> machines;
   std::vector<Commands> programs;                          ///< for the next start of each member
   std::vector<Commands> running_programs;                  ///< those of the last start
@@ -101,10 +135,18 @@ void Cluster::Parts::add(std::size_t member, const Commands& commands, const Clu
     sink(level, fmt::format("{:.6f} s, member {}: {}", std::chrono::duration<double>(scheduler.now() - begin).count(),
                             member, line));
   };
+  machine.on_crash = [this, member] { supervise(member); };
   if (auto valid = db::check_options(machine); !valid) throw std::runtime_error(valid.error().message());
-  programs.push_back(commands);
+  programs.emplace_back();
   running_programs.emplace_back();
+  crashed.push_back(false);
   machines.push_back(std::make_unique<Machine>(scheduler, network, std::move(machine)));
+  use(member, commands, 0);
+}
+
+void Cluster::Parts::use(std::size_t member, const Commands& commands, std::size_t build) {
+  at(member).options().build_id = fmt::format("build {}", build);
+  programs[member] = commands;
 }
 
 Result<void> Cluster::Parts::start(std::size_t member) {
@@ -112,7 +154,19 @@ Result<void> Cluster::Parts::start(std::size_t member) {
   if (auto valid = programs[member].check(); !valid) return valid;
   Machine& machine = stopped(member);
   running_programs[member] = programs[member];
-  return machine.start(referee.watch(programs[member], fmt::format("member {}", member)));
+  crashed[member] = false;
+  const Commands commands =
+      referee.watch(running_at({&machine, member}, programs[member]), fmt::format("member {}", member));
+  const auto started = machine.start(history ? history->watch(commands, machine) : commands);
+  return crashed[member] ? Result<void>() : started;  // the supervisor tries again
+}
+
+void Cluster::Parts::supervise(std::size_t member) {
+  crashed[member] = true;
+  scheduler.at(scheduler.now() + scheduler.between(50ms, 500ms), nullptr, [this, member] {
+    if (!crashed[member]) return;
+    if (auto started = start(member); !started && !failed_start) failed_start = started.error();
+  });
 }
 
 /// The database catches what a completion or a handler throws. That may be a failed check of the test, so pass_time()
@@ -153,6 +207,10 @@ void Cluster::Parts::outside_members(std::function<void()> act) {
 void Cluster::Parts::start_later(std::size_t member) {
   scheduler.at(scheduler.now() + scheduler.between(0ms, 3s), nullptr, [this, member, since = settled] {
     if (since != settled || machines[member]->running()) return;
+    if (builds.size() > 1) {
+      const std::size_t build = scheduler.below(builds.size());
+      use(member, builds[build], build);
+    }
     if (auto started = start(member); !started && !failed_start) failed_start = started.error();
   });
 }
@@ -165,7 +223,9 @@ void Cluster::Parts::strike() {
   if (!machine.running()) return;
   switch (scheduler.below(6)) {
     case 0: machine.kill(); return start_later(member);
-    case 1: machine.lose_power([this] { return scheduler.chance(0.5); }); return start_later(member);
+    case 1:
+      history ? machine.kill() : machine.lose_power([this] { return scheduler.chance(0.5); });
+      return start_later(member);
     case 2: return machine.close([this, member] { start_later(member); });
     case 3: return machine.pause(scheduler.now() + scheduler.between(10ms, 3s));
     case 4: return network.reset(machine.host(), host_of(other));
@@ -181,7 +241,7 @@ void Cluster::Parts::strike() {
 std::optional<std::string> Cluster::Parts::unsettled() const {
   std::set<Index> applied;
   for (std::size_t i = 0; i < machines.size(); ++i) {
-    if (!machines[i]->running()) return fmt::format("member {} does not run", i);
+    if (!machines[i]->running()) return fmt::format("member {} {}", i, crashed[i] ? "has crashed" : "does not run");
     const Status status = machines[i]->status();
     if (status.fault) return fmt::format("member {} has stopped: {}", i, status.fault->message());
     if (!status.leader) {
@@ -194,6 +254,8 @@ std::optional<std::string> Cluster::Parts::unsettled() const {
       return fmt::format("member {} sees {} voters and {} others", i, voters, status.members.size() - voters);
     }
     if (status.diverged) return fmt::format("member {}: {}", i, status.diverged->message());
+    if (status.unconfirmed) return fmt::format("member {}: {}", i, status.unconfirmed->message());
+    if (history && status.confirmed_index < status.applied_index) return "the last commands are not confirmed";
     if (std::ranges::count(status.steps, Status::Step::State::running, &Status::Step::state) > 0)
       return "a step still runs";
     const ReadResult txn = machines[i]->member().read();
@@ -210,6 +272,14 @@ Cluster::Cluster(const Commands& commands, ClusterOptions options) : parts_(std:
     throw std::runtime_error(fmt::format("a simulated cluster has 1 to {} members", members_max));
   }
   parts_->begin = parts_->scheduler.now();
+  parts_->builds = std::move(options.edits);
+  parts_->builds.insert(parts_->builds.begin(), commands);
+  if (options.allow_differences) {
+    parts_->history.emplace();
+    parts_->scheduler.after_step = [parts = parts_.get()] {
+      for (const auto& machine : parts->machines) parts->history->collect_votes(*machine);
+    };
+  }
   for (std::size_t i = 0; i < options.members; ++i) parts_->add(i, commands, options);
   for (std::size_t i = 0; i < options.members; ++i) {
     if (auto started = parts_->start(i); !started) throw std::runtime_error(started.error().message());
@@ -248,6 +318,9 @@ void Cluster::command(std::size_t member, std::string_view name, std::span<const
                       Completion done, const CallOptions& call) {
   done = [inner = std::move(done), unfinished = parts_->calls](Result<Bytes> result) { inner(std::move(result)); };
   if (!is_running(member)) return done(fail(Errc::closed, fmt::format("member {} does not run", member)));
+  // The library completes the arguments of its own commands, so their runs would not match the calls.
+  if (parts_->history && !is_library_command(name))
+    done = parts_->history->noting_answer(name, args, call.request_id, std::move(done));
   CallOptions own = call;
   state::CallerName caller;
   // Only the log checks the caller, because a member's own check asks the real clock.
@@ -363,8 +436,7 @@ Result<void> Cluster::start(std::size_t member) {
 }
 
 void Cluster::set_program(std::size_t member, const Commands& commands) {
-  parts_->at(member);
-  parts_->programs[member] = commands;
+  parts_->use(member, commands, parts_->builds.size() + parts_->programs_set++);
 }
 
 void Cluster::lose_disk(std::size_t member) {
@@ -389,6 +461,16 @@ void Cluster::reconnect() {
   parts_->network.heal_all();
 }
 
+void Cluster::crash() {
+  site_of_command().machine->crash();
+}
+
+std::chrono::system_clock::time_point Cluster::clock() {
+  const Site& site = site_of_command();
+  return std::chrono::system_clock::time_point(std::chrono::microseconds(site.machine->wall_clock()) +
+                                               std::chrono::seconds(site.member));
+}
+
 void Cluster::run_with_faults(std::chrono::nanoseconds span) {
   const Duration end = parts_->scheduler.now() + span;
   while (parts_->scheduler.now() < end) {
@@ -399,7 +481,7 @@ void Cluster::run_with_faults(std::chrono::nanoseconds span) {
 
 Result<void> Cluster::settle() {
   Parts& parts = *parts_;
-  const auto differs = [&parts] { return parts.referee.difference().has_value(); };
+  const auto differs = [&parts] { return !parts.history && parts.referee.difference().has_value(); };
   reconnect();
   // Members that a fault has stopped start again by themselves.
   for (std::size_t i = 0; i < size() && !differs(); ++i) {
@@ -426,7 +508,7 @@ Result<void> Cluster::settle() {
       return sound;
   }
   if (contents.size() > 1) return fail(Errc::diverged, "the tables of the members differ");
-  return {};
+  return parts.history ? parts.history->check(*read(0)) : Result<void>();
 }
 
 }  // namespace flotilla::testing

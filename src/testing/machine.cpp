@@ -2,7 +2,11 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <fstream>
+#include <iterator>
 #include <utility>
+
+#include "datadir/layout.hpp"
 
 namespace flotilla::testing {
 
@@ -12,6 +16,7 @@ Machine::Machine(SimScheduler& scheduler, SimNetwork& network, MachineOptions op
 }
 
 Machine::~Machine() {
+  trace_at_crash_.reset();
   if (running()) kill();
   std::error_code code;
   std::filesystem::remove_all(options_.data_dir, code);
@@ -33,8 +38,14 @@ Result<void> Machine::start(const Commands& commands) {
                                       .random = scheduler_.random(),
                                       .session = scheduler_.random() | 1,
                                       .prepare_ahead = false,
-                                      .wall_clock = true_time() + options_.clock_ahead},
+                                      .trace_files = options_.on_crash ? &files::posix_file_system() : nullptr,
+                                      .boot = boot_,
+                                      .wall_clock = wall_clock()},
                                      database, commands);
+  if (trace_at_crash_) {
+    opened = fail(Errc::stopped, "a command has crashed the process during its start");
+    end();
+  }
   if (!opened) return fail(opened.error());
   std::shared_ptr<net::SecretFile> secrets;
   if (!database.secret_file.empty()) secrets = net::SecretFile::open(database.secret_file).value();
@@ -52,6 +63,8 @@ Result<void> Machine::start(const Commands& commands) {
   threads.history_loop.set_post_delay(options_.disk_delay);
   threads.check_loop.set_post_delay(options_.disk_delay);
   if (options_.apply_time > Duration::zero()) scheduler_.set_event_time(&threads.apply_loop, options_.apply_time);
+  std::function<void(const Error&)> ends_process;
+  if (options_.on_crash) ends_process = [this](const Error&) { end_process(); };
   const auto started = running->member->start({.loop = threads.loop,
                                                .log = threads.log_loop,
                                                .apply = threads.apply_loop,
@@ -65,8 +78,9 @@ Result<void> Machine::start(const Commands& commands) {
                                                .check = threads.check_loop,
                                                .transport = running->transport,
                                                .mux = running->mux,
-                                               .wall_clock = [this] { return true_time() + options_.clock_ahead; },
-                                               .seed = scheduler_.random()});
+                                               .wall_clock = [this] { return wall_clock(); },
+                                               .seed = scheduler_.random(),
+                                               .end_process = std::move(ends_process)});
   running_ = std::move(running);
   if (!started) finish_close({});
   return started;
@@ -89,8 +103,39 @@ void Machine::stop_threads() {
 
 void Machine::lose_power(const Survives& survives) {
   if (running()) stop_threads();
+  // The trace is never synced, but it may survive. Only the boot then tells that votes may be lost.
+  const std::string trace = read_trace();
   files_->crash(survives);
+  if (!trace.empty()) write_trace(trace);
+  ++boot_;
   end();
+}
+
+/// The exception leaves the command without a result or a commit. It also clears the trace, which end() therefore restores.
+void Machine::crash() {
+  FLOTILLA_ASSERT(options_.on_crash != nullptr);
+  end_process();
+  throw StopMember("the command has crashed");
+}
+
+/// The member is calling, so it can be destroyed only after the current event. None of its threads runs again.
+void Machine::end_process() {
+  if (trace_at_crash_) return;
+  trace_at_crash_ = read_trace();
+  if (!running()) return;  // it is being opened
+  stop_threads();
+  scheduler_.at(scheduler_.now(), nullptr, [this, run = std::weak_ptr(running_)] {
+    if (!run.expired()) end();
+  });
+}
+
+std::string Machine::read_trace() const {
+  std::ifstream file(datadir::trace_path(options_.data_dir), std::ios::binary);
+  return {std::istreambuf_iterator<char>(file), {}};
+}
+
+void Machine::write_trace(const std::string& bytes) const {
+  std::ofstream(datadir::trace_path(options_.data_dir), std::ios::binary) << bytes;
 }
 
 void Machine::kill() {
@@ -99,7 +144,7 @@ void Machine::kill() {
 }
 
 void Machine::close(std::function<void()> closed) {
-  if (std::exchange(running_->closing, true)) return;
+  if (std::exchange(running_->closing, true) || trace_at_crash_) return;
   const auto finish = [this, run = std::weak_ptr(running_), closed = std::move(closed)] {
     // A turn later, because the member itself may be calling. By then it may have been killed, and started again.
     scheduler_.at(scheduler_.now(), nullptr, [this, run, closed] {
@@ -131,12 +176,15 @@ void Machine::end(bool closes) {
   if (running()) {
     ending();
     network_.kill(options_.host);
-    if (closes) static_cast<void>(running_->member->close());
+    if (closes && !trace_at_crash_) static_cast<void>(running_->member->close());
     ended_.push_back(std::move(running_->threads));
     running_.reset();
   }
   faulty_->set_fault({});
+  const std::optional<std::string> trace = std::exchange(trace_at_crash_, std::nullopt);
+  if (trace) write_trace(*trace);
   ended();
+  if (trace) options_.on_crash();
 }
 
 void Machine::pause(Duration until) {

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -42,6 +43,9 @@ struct MachineOptions : Options {
   Duration apply_time{};  ///< longest random time that a task takes on the apply thread
   Duration loop_delay{};
   Duration bulk_delay{};
+  /// Runs when the member's process has ended by itself, also during a start. Only a machine that has this keeps the
+  /// state::CommandTrace, and lets its member end the process.
+  std::function<void()> on_crash;
 };
 
 class Machine {
@@ -59,6 +63,8 @@ class Machine {
   void lose_power(const Survives& survives);
   /// Ends the process. Everything that it wrote survives.
   void kill();
+  /// Ends the process from inside a command, as a segmentation fault does. Requires: MachineOptions::on_crash.
+  [[noreturn]] void crash();
   /// Closes the member as DB::close() does: it transfers its leadership, stops, and lets its threads finish. `closed` runs
   /// when it no longer runs, unless something else ended it before.
   void close(std::function<void()> closed = {});
@@ -71,6 +77,8 @@ class Machine {
   const member::Member& member() const { return *running_->member; }
   Status status() const { return member().status(); }
 
+  /// What the machine's own clock shows, in microseconds since the epoch.
+  std::uint64_t wall_clock() const { return true_time() + options_.clock_ahead; }
   const std::string& host() const { return options_.host; }
   Address address() const { return options_.host + ":7000"; }
   /// Changes take effect at the next start.
@@ -157,6 +165,9 @@ class Machine {
   };
 
   void stop_threads();
+  void end_process();
+  std::string read_trace() const;
+  void write_trace(const std::string& bytes) const;
   void finish_close(const std::function<void()>& closed);
   void end(bool closes = false);
 
@@ -165,6 +176,8 @@ class Machine {
   std::unique_ptr<files::FaultyFileSystem> faulty_;
   std::shared_ptr<Running> running_;
   std::vector<std::unique_ptr<Threads>> ended_;  ///< events in the network refer to them
+  std::uint64_t boot_ = 1;
+  std::optional<std::string> trace_at_crash_;  ///< set from the moment of a crash until the member has ended
 };
 
 }  // namespace flotilla::testing

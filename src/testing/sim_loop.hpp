@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <unordered_map>
 #include <utility>
@@ -25,6 +26,9 @@ class SimScheduler {
   explicit SimScheduler(std::uint64_t seed = 1) : random_(seed) {}
   SimScheduler(const SimScheduler&) = delete;
   SimScheduler& operator=(const SimScheduler&) = delete;
+
+  /// Runs after each event, if it is set.
+  std::function<void()> after_step;
 
   Duration now() const { return now_; }
   /// Number of events that have run. Together with the clock, it identifies the course of a run.
@@ -126,6 +130,7 @@ class SimScheduler {
     node.mapped().task();
     told_at_ = {};
     current_ = before;
+    if (after_step) after_step();
     return true;
   }
   void run_for(Duration span) {
