@@ -72,6 +72,7 @@ subdir('state')
 subdir('net')
 subdir('bench')
 subdir('sim/member')
+subdir('sim/answers')
 simulated_member = [simulator, sim_member_lib.extract_all_objects(recursive: false)]
 subdir('services')
 subdir('datadir')

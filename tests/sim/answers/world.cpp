@@ -1,0 +1,254 @@
+// The course of a run, and the machines with their supervisors.
+#include "world.hpp"
+
+#include <algorithm>
+#include <exception>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "flotilla/event.hpp"
+
+namespace flotilla::sim::answers {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration faulty_time = 25s;
+/// A member whose data has differed often waits for up to ten minutes before it asks for another snapshot.
+constexpr Duration healing_limit = 15min;
+constexpr unsigned crashes_max = 100;
+
+std::string host_name(std::size_t number) {
+  return fmt::format("10.0.0.{}", number + 1);
+}
+
+}  // namespace
+
+World::World(std::uint64_t seed, const Settings& settings) : settings_(settings), scheduler_(seed) {
+  constexpr std::array<std::size_t, 8> sizes = {1, 2, 3, 3, 3, 3, 5, 5};
+  voters_ = sizes.at(scheduler_.below(sizes.size()));
+  while (mistakes_.empty()) {
+    for (std::size_t i = 1; i < mistake_names.size(); ++i) {
+      if (scheduler_.chance(0.35)) mistakes_.push_back(static_cast<Mistake>(i));
+    }
+  }
+  const double share_of_faults = scheduler_.chance(0.2) ? 0 : 0.45;
+  for (std::size_t i = 0; i < fault_names.size(); ++i) {
+    if (scheduler_.chance(share_of_faults)) faults_.push_back(static_cast<Fault>(i));
+  }
+  mistake_rate_ = scheduler_.chance(0.3) ? 0.2 : 0.03;
+  trailing_entries_ = scheduler_.chance(0.5) ? 8 : 10'000;
+  if (!settings.is_weakened) return;
+  // Such a cluster makes no decisions, so two of its members must always agree.
+  voters_ = 3;
+  mistakes_ = {Mistake::edited_check};
+  faults_.clear();
+}
+
+std::string World::plan() const {
+  std::string text = fmt::format("{} voters, {} trailing entries; mistakes at a rate of {}:", voters_,
+                                 trailing_entries_, mistake_rate_);
+  for (const Mistake one : mistakes_) text += fmt::format(" {}", mistake_names.at(static_cast<std::size_t>(one)));
+  text += "; faults:";
+  for (const Fault one : faults_) text += fmt::format(" {}", fault_names.at(static_cast<std::size_t>(one)));
+  return text;
+}
+
+void World::broken(const std::string& what) {
+  if (failure_.empty() && !what.empty()) failure_ = what;
+}
+
+void World::tell(const std::string& what) const {
+  if (settings_.verbose) fmt::print("{:10.6f} {}\n", std::chrono::duration<double>(scheduler_.now()).count(), what);
+}
+
+std::string World::where(const Host& host) const {
+  return fmt::format("on {} at {:.6f} s", host.machine->host(),
+                     std::chrono::duration<double>(scheduler_.now()).count());
+}
+
+World::Host& World::add_host() {
+  Host& host = *hosts_.emplace_back(std::make_unique<Host>());
+  host.number = hosts_.size() - 1;
+  host.build = static_cast<unsigned>(scheduler_.below(builds));
+  testing::MachineOptions options;
+  options.host = host_name(host.number);
+  options.data_dir = directory_ / std::to_string(host.number);
+  const bool is_founder = host.number < voters_;
+  for (std::size_t i = 0; i < (is_founder ? voters_ : host.number); ++i)
+    (is_founder ? options.cluster : options.join).push_back(host_name(i) + ":7000");
+  options.clock_ahead = scheduler_.below(1500);
+  options.disk_delay = scheduler_.chance(0.2) ? Duration(20ms) : Duration(200us);
+  options.apply_delay = scheduler_.chance(0.2) ? Duration(20ms) : Duration(100us);
+  options.batch_entries_max = 1 + scheduler_.below(16);
+  options.confirm_answers = !settings_.is_weakened;
+  options.trailing_entries = trailing_entries_;
+  options.checkpoint_interval = scheduler_.chance(0.5) ? 1s : 10s;
+  options.log_sink = [this, &host](LogLevel, std::string_view line) {
+    tell(fmt::format("{} {}", host_name(host.number), line));
+  };
+  options.on_event = [this](const MemberEvent& event) {
+    if (event.kind == MemberEvent::Kind::snapshot_installed) count("snapshots");
+  };
+  options.on_crash = [this, &host] { crashed(host); };
+  host.machine = std::make_unique<testing::Machine>(scheduler_, network_, std::move(options));
+  return host;
+}
+
+void World::start(Host& host) {
+  if (host.running() || host.is_removed) return;
+  if (scheduler_.chance(0.3)) host.build = static_cast<unsigned>(scheduler_.below(builds));
+  host.machine->options().build_id = fmt::format("build {}", host.build);
+  host.started_at = scheduler_.now();
+  tell(fmt::format("{} starts with build {}", host.machine->host(), host.build));
+  const unsigned crashes = host.crashes;
+  const auto started = host.machine->start(program(host.build, *host.machine, host.number));
+  if (started) {
+    host.id = host.machine->member().storage().identity().node_id;
+    if (host.machine->member().storage().abstention()) count("abstentions");
+  } else if (started.error() == Errc::removed) {
+    host.is_removed = true;
+  } else if (host.crashes == crashes) {
+    broken(fmt::format("a start {} has failed: {}", where(host), started.error().message()));
+  }
+}
+
+void World::start_later(Host& host, Duration delay) {
+  host.down_until = scheduler_.now() + delay;
+  later(delay, [this, &host] {
+    if (scheduler_.now() < host.down_until) return;
+    scheduler_.now() < calm_until_ ? start_later(host, calm_until_ - scheduler_.now()) : start(host);
+  });
+}
+
+void World::crashed(Host& host) {
+  tell(host.machine->host() + " has crashed");
+  count("crashes");
+  host.crashes = scheduler_.now() - host.started_at > 5s ? 1 : host.crashes + 1;
+  if (host.crashes > crashes_max) broken(fmt::format("the crashes {} do not end", where(host)));
+  start_later(host, scheduler_.between(20ms, 300ms));
+}
+
+World::Host* World::leader() {
+  Host* newest = nullptr;
+  for (const auto& host : hosts_) {
+    if (!host->running() || host->machine->member().core().role() != Role::leader) continue;
+    if (newest == nullptr || host->machine->member().core().term() > newest->machine->member().core().term())
+      newest = host.get();
+  }
+  return newest;
+}
+
+/// The members that the leader knows, or none.
+std::vector<World::Host*> World::members() {
+  std::vector<Host*> found;
+  const Host* const leading = leader();
+  for (const auto& host : hosts_) {
+    if (leading != nullptr && leading->machine->member().core().configuration().contains(host->id))
+      found.push_back(host.get());
+  }
+  return found;
+}
+
+std::string World::describe_members() {
+  std::string text;
+  for (const auto& host : hosts_) {
+    text += fmt::format("\n  {}: ", host->machine->host());
+    if (!host->running()) {
+      text += host->is_removed ? "removed" : "down";
+      continue;
+    }
+    const Status status = host->machine->status();
+    text += fmt::format("{}, {} members, committed {}, applied {}, confirmed {}", to_string(status.role),
+                        status.members.size(), status.commit_index.value, status.applied_index.value,
+                        status.confirmed_index.value);
+    for (const auto& error : {status.fault, status.diverged, status.unconfirmed})
+      text += error ? "; " + error->message() : "";
+  }
+  return text;
+}
+
+/// Notices decisions when they are committed.
+void World::watch_decisions() {
+  for (const auto& host : hosts_) {
+    if (!host->machine->is_loop(scheduler_.last_actor())) continue;
+    const raft::Core& core = host->machine->member().core();
+    if (core.role() != Role::leader) return;
+    for (const raft::Entry& entry : core.unapplied(raft::EntryType::noop)) {
+      const auto decision = entry.index <= core.commit_index() ? state::decision_in(entry) : std::nullopt;
+      if (decision && decisions_.insert(entry.index).second) decided(*decision);
+    }
+  }
+}
+
+void World::run_until(const std::function<bool()>& done, Duration limit, const std::string& otherwise) {
+  const Duration end = scheduler_.now() + limit;
+  for (Duration look_at{}; failure_.empty() && scheduler_.step();) {
+    watch_decisions();
+    if (scheduler_.now() < look_at) continue;
+    look_at = scheduler_.now() + 50ms;
+    if (done()) return;
+    if (scheduler_.now() > end) return broken(otherwise + describe_members());
+  }
+}
+
+bool World::is_settled() {
+  const std::vector<Host*> all = members();
+  std::set<Index> indexes;
+  for (Host* const host : all) {
+    if (!host->running()) return false;
+    const Status status = host->machine->status();
+    if (status.diverged || status.fault || status.abstains) return false;
+    indexes.insert({status.last_index, status.applied_index, status.confirmed_index});
+  }
+  return indexes.size() == 1;
+}
+
+void World::recover() {
+  tell("the faults end");
+  is_recovering_ = true;
+  network_.heal_all();
+  for (const auto& host : hosts_) start_later(*host, 0s);
+  const std::uint64_t before = counts_["successful calls"];
+  Duration call_at{};
+  run_until(
+      [&] {
+        Host& host = any();
+        if (scheduler_.now() >= call_at && host.running()) {
+          call_at = scheduler_.now() + 500ms;
+          send(host, {.call = {.id = ++calls_}});
+        }
+        return counts_["successful calls"] > before + 2;
+      },
+      3min, "calls do not succeed again");
+  run_until([this] { return is_settled(); }, healing_limit, "the members do not reach the same state");
+}
+
+void World::check_final_history() {
+  std::set<std::uint64_t> hashes;
+  for (Host* const host : members()) {
+    const auto txn = host->machine->member().read();
+    if (!txn) return broken(fmt::format("the last read {} has failed: {}", where(*host), txn.error().message()));
+    broken(checker_.contradiction(*txn));
+    hashes.insert(last_link(*txn).hash);
+  }
+  if (hashes.size() != 1) broken("the final histories of the members differ");
+}
+
+std::string World::run() try {
+  while (hosts_.size() < voters_) start(add_host());
+  run_until([this] { return members().size() == voters_ && is_settled(); }, 1min, "no cluster forms");
+  act_as_client();
+  act_as_operator();
+  if (!faults_.empty()) cause_faults();
+  const Duration end = scheduler_.now() + faulty_time;
+  run_until([&] { return scheduler_.now() >= end; }, 2 * faulty_time, {});
+  recover();
+  if (failure_.empty()) check_final_history();
+  return failure_;
+} catch (const std::exception& thrown) {
+  return thrown.what();
+}
+
+}  // namespace flotilla::sim::answers

@@ -1,0 +1,135 @@
+// One run of a cluster whose program has mistakes (docs/design.md, "Confirmed answers"). Every answer must belong to the final
+// history, and calls must succeed again once the faults have ended. The seed decides everything.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "checker.hpp"
+#include "program.hpp"
+#include "state/values/decision.hpp"
+#include "testing/machine.hpp"
+#include "testing/temp_dir.hpp"
+
+namespace flotilla::sim::answers {
+
+enum class Fault : std::uint8_t {
+  kill,
+  close,
+  power_loss,
+  pause,
+  partition,
+  outage,       ///< a member stays down for so long that an operator may have to act
+  lost_choice,  ///< kills the member whose data a decision has just chosen
+  transfer,
+  growth,
+  removal
+};
+inline constexpr std::array<std::string_view, 10> fault_names = {
+    "kill", "close", "power_loss", "pause", "partition", "outage", "lost_choice", "transfer", "growth", "removal"};
+
+/// How often things have happened, by their names.
+using Counts = std::map<std::string, std::uint64_t, std::less<>>;
+
+class World {
+ public:
+  struct Settings {
+    bool verbose = false;
+    bool is_weakened = false;  ///< members answer without a confirmation, which must be found
+  };
+  World(std::uint64_t seed, const Settings& settings);
+  /// Returns what went wrong, or an empty text.
+  std::string run();
+  std::string plan() const;
+  const Counts& counts() const { return counts_; }
+  /// Identifies the course of the run.
+  std::uint64_t steps() const { return scheduler_.steps(); }
+
+ private:
+  struct Host {
+    std::size_t number = 0;
+    std::unique_ptr<testing::Machine> machine;
+    NodeId id;
+    unsigned build = 0;
+    unsigned crashes = 0;  ///< since it last ran for a while
+    Duration started_at{};
+    Duration down_until{};  ///< no supervisor starts it before
+    bool is_removed = false;
+
+    bool running() const { return machine->running(); }
+  };
+  struct Request {
+    Call call;
+    bool is_named = false;
+    std::uint64_t snapshots = 0;  ///< how many had been installed when it was first sent
+  };
+
+  // world.cpp
+  Host& add_host();
+  void start(Host& host);
+  void start_later(Host& host, Duration delay);
+  void crashed(Host& host);
+  void run_until(const std::function<bool()>& done, Duration limit, const std::string& otherwise);
+  void watch_decisions();
+  void recover();
+  bool is_settled();
+  void check_final_history();
+  std::vector<Host*> members();
+  Host* leader();
+  std::string describe_members();
+
+  // world_clients.cpp
+  void act_as_client();
+  Call draw_call();
+  void send(Host& host, const Request& request);
+  void answered(const Host& host, const Request& request, const Result<Bytes>& result);
+  void read(Host& host);
+
+  // world_faults.cpp
+  void cause_faults();
+  bool strike(Fault fault, Host& host);
+  bool may_lose_power(Host& host);
+  void decided(const state::Decision& decision);
+  void act_as_operator();
+  void decide(Host& leader);
+
+  Host& any() { return *hosts_[scheduler_.below(hosts_.size())]; }
+  void later(Duration delay, Task task) { scheduler_.at(scheduler_.now() + delay, nullptr, std::move(task)); }
+  void count(std::string_view what) { ++counts_[std::string(what)]; }
+  /// Ends the run, unless `what` is empty.
+  void broken(const std::string& what);
+  void tell(const std::string& what) const;
+  std::string where(const Host& host) const;
+
+  const Settings settings_;
+  testing::TempDir directory_;
+  testing::SimScheduler scheduler_;
+  testing::SimNetwork network_{scheduler_};
+  Checker checker_;
+  Counts counts_;
+  std::string failure_;
+
+  // The plan:
+  std::size_t voters_ = 0;
+  std::vector<Mistake> mistakes_;
+  std::vector<Fault> faults_;
+  double mistake_rate_ = 0;
+  std::uint64_t trailing_entries_ = 0;
+
+  bool is_recovering_ = false;  ///< clients and faults have ended
+  std::uint64_t calls_ = 0;
+  std::set<Index> decisions_;
+  Index confirmed_;                           ///< the newest entry that the operator has seen confirmed on a leader
+  Duration stuck_since_{};                    ///< since when a leader's status has asked for the operator
+  Duration disturbed_until_{};                ///< a partition or a pause lasts until then
+  Duration calm_until_{};                     ///< no member starts or fails before, because the operator is deciding
+  std::vector<std::unique_ptr<Host>> hosts_;  ///< last, because a member that ends completes its calls
+};
+
+}  // namespace flotilla::sim::answers
