@@ -64,6 +64,7 @@ class Member:
         self.port = cluster.ports[0]
         self.process = None
         self.has_joined = False
+        self.edit = 0  # the build of its next start
 
     address = property(lambda self: f"{self.cluster.network.address(self.host)}:{self.port}")
     id = property(lambda self: self.status(20)["id"])
@@ -72,9 +73,10 @@ class Member:
     def start(self, *arguments, speed=1):
         """Returns why the member did not open its directory, or nothing."""
         programs = self.cluster.programs
-        command = ["nsenter", f"--net=/run/netns/host{self.host}", programs / "member", "--data", self.data,
-                   "--listen", self.address, "--control", self.control, "--version", str(self.cluster.version),
-                   *arguments, *self.cluster.arguments, *(["--proxy"] if self.host % 2 else [])]
+        command = ["nsenter", f"--net=/run/netns/host{self.host}", programs / f"member{self.edit}",
+                   "--data", self.data, "--listen", self.address, "--control", self.control,
+                   "--version", str(self.cluster.version), *arguments, *self.cluster.arguments,
+                   *(["--proxy"] if self.host % 2 else [])]
         command += ["--write-buffer", str(self.cluster.buffers.choice([0, 0, 4 << 10, 16 << 10, 100_000, 1 << 20]))]
         command += ["--journal", self.cluster.directory / "archive"]
         for one in self.cluster.members:
@@ -166,6 +168,7 @@ class Cluster:
         self.random = random.Random(seed)
         self.buffers = random.Random(seed)  # apart, because the number of starts depends on timing
         self.version = 1
+        self.expected_differences = 0  # the log lines about different data that edited builds have caused
         self.problems = []
         self.network = Network(range(1, count + 2))
         self.members = [Member(self, host) for host in range(1, count + 1)]

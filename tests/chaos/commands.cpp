@@ -46,6 +46,7 @@ Result<Bytes> add(WriteTxn& txn, const Args& args) {
 Result<Bytes> transfer(WriteTxn& txn, const Args& args) {
   auto table = txn.table("bank");
   const std::int64_t amount = number(args[3]);
+  if (amount == refused_amount) return fail(Errc::not_found, "this build refuses that amount");
   const auto change = [&](std::string_view account, std::int64_t by) {
     const std::string key = Bytes(args[0]) + '/' + Bytes(account);
     const std::int64_t left = number(table.get(key), balance_at_first) + by;

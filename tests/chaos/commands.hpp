@@ -30,6 +30,9 @@ std::int64_t balances(Txn& txn, const std::string& bank) {
   return all;
 }
 
+/// Each edited build of the program has a value of its own, with which it refuses some transfers. The original has 0.
+extern const std::int64_t refused_amount;
+
 /// Registers the versions 1 to `newest` of each command.
 flotilla::Commands commands(unsigned newest);
 

@@ -34,6 +34,7 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <flotilla/detail/confirmation.hpp>
 #include <flotilla/flotilla.hpp>
 
 #include "commands.hpp"
@@ -129,11 +130,17 @@ class Service {
   }
 
   void read(const Words& words, Answer answer) {
-    const auto look = [this, table = words[2], key = words[3], answer] {
+    const bool is_local = words[1] == "local" || is_weakened_;
+    const auto look = [this, is_local, table = words[2], key = words[3], answer] {
       const ReadResult txn = db_.read();
-      answer(txn ? ok(txn->index().value, value(*txn, table, key)) : failure(txn.error()));
+      if (!txn) return answer(failure(txn.error()));
+      const std::string text = ok(txn->index().value, value(*txn, table, key));
+      if (is_local) return answer(text);
+      detail::when_confirmed(db_, detail::SeenState::of(*txn),
+                             [answer, text](const Result<void>& done) { answer(done ? text : failure(done.error())); },
+                             {.timeout = std::chrono::seconds(2)});
     };
-    if (words[1] == "local" || is_weakened_) return look();
+    if (is_local) return look();
     db_.barrier([look, answer](const Result<Index>& reached) { reached ? look() : answer(failure(reached.error())); },
                 {.timeout = std::chrono::seconds(2)});
   }

@@ -4,16 +4,24 @@ checker_dep = declare_dependency(link_with: checker_lib, include_directories: in
 test('chaos_checker', executable('test_chaos_checker', 'checker_test.cpp', dependencies: [checker_dep, test_dep]),
   suite: 'unit')
 
-chaos_member = executable('member', 'member.cpp', 'commands.cpp', 'proxy.cpp', dependencies: flotilla_dep)
+chaos_member_lib = static_library('chaos_member', 'member.cpp', 'commands.cpp', 'proxy.cpp', dependencies: flotilla_dep)
+chaos_members = []
+foreach edit : ['0', '1', '2']
+  chaos_members += executable('member' + edit, 'edit.cpp', cpp_args: '-DCHAOS_EDIT=' + edit, link_whole: chaos_member_lib,
+    dependencies: flotilla_dep)
+endforeach
 chaos_clients = executable('clients', 'client.cpp', 'clients.cpp', dependencies: [checker_dep, flotilla_dep])
 chaos_clock = shared_library('chaos_clock', 'clock.cpp')
 
-chaos_programs = [chaos_member, chaos_clients, chaos_clock, flotilla_program]
+chaos_programs = [chaos_members, chaos_clients, chaos_clock, flotilla_program]
 chaos = find_program('run.py')
 test('chaos', chaos, args: [meson.project_build_root(), '--minutes', '0.4', '--nemesis',
   'kill-leader,isolate-leader,pause-leader,kill-all,wipe,transfer'], depends: chaos_programs, suite: 'system', timeout: 120, priority: 1,
   env: {'TEST_APT': 'iproute2 nftables util-linux'})
 test('chaos_damage', chaos, args: [meson.project_build_root(), '--minutes', '0.25', '--nemesis', 'flip-bits,rot,kill-leader'],
+  depends: chaos_programs, suite: 'system', timeout: 120, priority: 1,
+  env: {'TEST_APT': 'iproute2 nftables util-linux'})
+test('chaos_edits', chaos, args: [meson.project_build_root(), '--minutes', '0.25', '--nemesis', 'edit'],
   depends: chaos_programs, suite: 'system', timeout: 120, priority: 1,
   env: {'TEST_APT': 'iproute2 nftables util-linux'})
 # Stale reads that a member gives on purpose must be found.

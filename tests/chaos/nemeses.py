@@ -3,6 +3,7 @@
 Each nemesis disturbs for some seconds. Cluster.recover() then ends all that is still disturbed.
 """
 
+import itertools
 import os
 import random
 import re
@@ -357,10 +358,39 @@ def upgrade(cluster):
         cluster.recover("the upgrade of a member")
 
 
+def edit(cluster):
+    """restart members with builds in which a command was edited without a new version, also while one is cut off"""
+    before = cluster.count_lines("has differed from")
+    for _ in range(2):
+        for member, build in zip(cluster.random.sample(cluster.members, len(cluster.members)), itertools.cycle((1, 2, 0))):
+            restart(cluster, member, build)
+            cluster.sleep(0.3, 1)
+    if cluster.random.random() < 0.5:
+        isolate_leader(cluster)
+        cluster.network.heal()
+    for member in cluster.members:
+        restart(cluster, member, 0)
+    # A member answers a call only once a majority has its data, so every difference is settled after this.
+    end = time.monotonic() + 60
+    for member in cluster.members:
+        while member.ask("command 1000 - write unread 1") is None and time.monotonic() < end:
+            time.sleep(0.1)
+    cluster.expect(time.monotonic() < end, "calls did not succeed again after edited builds had run")
+    cluster.sleep(2, 2)  # members compare their data once more each second, and log what they find
+    cluster.expected_differences += cluster.count_lines("has differed from") - before
+
+
+def restart(cluster, member, build):
+    member.kill()
+    member.edit = build
+    why = member.start()
+    cluster.expect(why is None, f"member {member.host} did not start with the build {build}: {why}")
+
+
 nemeses = {
     function.__name__.replace("_", "-"): function
     for function in (kill_leader, kill_follower, kill_majority, kill_all, stop_leader, pause_leader, pause_followers,
                      isolate_leader, deafen_leader, mute_leader, split, bridge, cut_some, lose_packets, delay, stall,
                      dribble, fill_disk, take_files, transfer, remove, replace, wipe, roll_back, lag, step_clocks,
-                     change_speed, compact, checkpoint, backup, upgrade, flip_bits, rot)
+                     change_speed, compact, checkpoint, backup, upgrade, edit, flip_bits, rot)
 }

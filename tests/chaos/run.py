@@ -103,7 +103,7 @@ def disturb(cluster, clients, arguments):
         fences = cluster.count_lines("This member serves no reads")
         nemeses[name](cluster)
         cluster.recover(name)
-        if name not in ("flip-bits", "rot"):
+        if name not in ("flip-bits", "rot", "edit"):
             cluster.expect(cluster.count_lines("This member serves no reads") == fences, f"{name} has fenced a member")
         cluster.sleep(0, 0.5)
         after = clients.report()
@@ -147,7 +147,9 @@ def run(arguments):
         table = disturb(cluster, clients, arguments)
     totals = clients.report("end")
     cluster.check_contents()
-    cluster.expect(cluster.count_lines("has differed from") == 0, "members had different data")
+    cluster.expect(cluster.count_lines("has differed from") == cluster.expected_differences, "members had different data")
+    if arguments.nemesis == ["edit"]:
+        cluster.expect(cluster.expected_differences > 0, "the edited builds never wrote different data")
     print(f"\nrepairs: {cluster.count_lines('this member serves again')} databases, {cluster.count_lines('joins as a new one. Check')} directories")
     if not arguments.failover:
         table.show()

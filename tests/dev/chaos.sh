@@ -19,5 +19,5 @@ chaos_packages=(iproute2 nftables python3 util-linux)
 
 [ "${1:-}" != --list ] || exec tests/chaos/run.py build/release --list
 install_missing "${library_packages[@]}" "${chaos_packages[@]}"
-build release tests/chaos/{member,clients,libchaos_clock.so} src/cli/flotilla || exit 1
+build release tests/chaos/{member0,member1,member2,clients,libchaos_clock.so} src/cli/flotilla || exit 1
 exec tests/chaos/run.py build/release "$@"
