@@ -1,15 +1,26 @@
 #!/usr/bin/env bash
-# Checks the model with Spin. See README.md.
+# Checks the models with Spin. See README.md.
 #
 #   run.sh                    the small configuration, the reachability checks, the planted bugs and the limits
 #   run.sh --large            more faults in one run
 #   run.sh --try NAME=N...    one search with these parameters; prints the steps that lead to a violation
+#   run.sh --try-answers ...  the same for the model of answers
 #
 # Exits with 77 if Spin is missing.
 set -euo pipefail
 
-parameters=(COMMANDS UPSETS LOSSES COPIES RESTORE UNSYNCED LATE_APPEND OVERLAP TIMEOUTS UNRECORDED MAY_STALL GOAL
-  BUG_ANY_ID_FORMS BUG_MAJORITY_FORMS BUG_KEEPS_ID BUG_SPEAKS_AT_ONCE BUG_ANY_RESTORED_FORMS)
+# These select the model for the following checks. A parameter without a default is 0.
+use_cluster() {
+  model=cluster.pml defaults=(COMMANDS=1) depth=1000
+  parameters=(COMMANDS UPSETS LOSSES COPIES RESTORE UNSYNCED LATE_APPEND OVERLAP TIMEOUTS UNRECORDED MAY_STALL GOAL
+    BUG_ANY_ID_FORMS BUG_MAJORITY_FORMS BUG_KEEPS_ID BUG_SPEAKS_AT_ONCE BUG_ANY_RESTORED_FORMS)
+}
+use_answers() {
+  model=answers.pml defaults=(VOTERS=3 ENTRIES=1 DECISIONS=1 SNAPSHOTS=1) depth=1000000
+  parameters=(VOTERS ENTRIES DECISIONS SNAPSHOTS CRASHES OUTVOTES DELAYS RESTARTS MAY_STALL GOAL
+    BUG_IGNORES_ABSENT BUG_ANY_EPOCH BUG_NO_BACKING BUG_IGNORES_LATER BUG_COUNTS_INSTALLING BUG_SENDER_COVERS
+    BUG_DAMAGED_TAKES_ANY BUG_ABSTAINER_RUNS BUG_STILL_ABSTAINS BUG_BLOCKED_HOLDER BUG_KEEPS_LEADING BUG_FORGETS_VOTES)
+}
 
 if ! command -v spin > /dev/null; then
   echo 'spin is missing, so the model was not checked. On Debian, run: apt-get install spin' >&2
@@ -36,12 +47,12 @@ check() {
   if [[ $title == 'no cycle:'* ]]; then search=-DNP flags+=(-l); fi
   local -A values=()
   for name in "${parameters[@]}"; do values[$name]=0; done
-  for setting in COMMANDS=1 "$@"; do
+  for setting in "${defaults[@]}" "$@"; do
     [[ $setting == ?*=?* && -v values[${setting%%=*}] ]] || fail "$setting sets none of: ${parameters[*]}"
     values[${setting%%=*}]=${setting#*=}
   done
   for name in "${parameters[@]}"; do echo "#define $name ${values[$name]}"; done > model.pml
-  echo '#include "cluster.pml"' >> model.pml
+  echo "#include \"$model\"" >> model.pml
 
   # A search that ends at a violation is shorter than the optimizer's work.
   if [[ $expected == none ]]; then optimize=-O1; fi
@@ -49,7 +60,7 @@ check() {
   spin -a model.pml > output 2>&1 || fail "$title: $(cat output)"
   # All steps use shared variables, so partial order reduction would save nothing.
   cc "$optimize" -w "$search" -DNOREDUCE -DNOFAIR -DMEMLIM=5000 -o pan pan.c
-  ./pan "${flags[@]}" -m1000 "-w$hash_bits" > output 2>&1 || fail "$title: $(cat output)"
+  ./pan "${flags[@]}" "-m$depth" "-w$hash_bits" > output 2>&1 || fail "$title: $(cat output)"
 
   found=$(sed -n 's/^pan:1: assertion violated \([a-z_]*\) .*/\1/p' output)
   if grep -q '^pan:1: non-progress cycle' output; then found=no_cycle; fi
@@ -67,6 +78,7 @@ check() {
 }
 
 small() {
+  use_cluster
   check 'forming, and a lost disk' none LOSSES=1 UPSETS=1 UNSYNCED=1
   check 'an old copy' none COPIES=1 UPSETS=1
   check 'a restore' none RESTORE=1 UPSETS=1
@@ -91,6 +103,7 @@ small() {
 }
 
 large() {
+  use_cluster
   check 'two lost disks, one after the other' none LOSSES=2 UPSETS=2 COMMANDS=2 UNSYNCED=1
   check 'a lost disk and a late append' none LOSSES=1 UPSETS=2 UNSYNCED=1 LATE_APPEND=1 MAY_STALL=1
   check 'two lost disks at any time' none LOSSES=2 OVERLAP=1 UPSETS=1 MAY_STALL=1
@@ -108,6 +121,7 @@ hash_bits=25
 case ${1:-} in
   '') hash_bits=21; small ;;
   --large) large ;;
-  --try) check 'the given parameters' none "${@:2}" ;;
-  *) fail 'usage: run.sh [--large | --try NAME=VALUE...]' ;;
+  --try) use_cluster; check 'the given parameters' none "${@:2}" ;;
+  --try-answers) use_answers; check 'the given parameters' none "${@:2}" ;;
+  *) fail 'usage: run.sh [--large | --try NAME=VALUE... | --try-answers NAME=VALUE...]' ;;
 esac
