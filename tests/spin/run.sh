@@ -3,6 +3,7 @@
 #
 #   run.sh                    the small configuration, the reachability checks, the planted bugs and the limits
 #   run.sh --large            more faults in one run
+#   run.sh --large-answers    the part of that for the model of answers
 #   run.sh --try NAME=N...    one search with these parameters; prints the steps that lead to a violation
 #   run.sh --try-answers ...  the same for the model of answers
 #
@@ -100,6 +101,18 @@ small() {
   check 'limit: a restored member gets no answer in time' one_cluster RESTORE=1 MAY_STALL=1 TIMEOUTS=1
   check 'limit: the first append outlives the disk of its sender' not_locked_out LOSSES=1 LATE_APPEND=1
   check 'limit: a restored member loses its first entry' not_locked_out RESTORE=1 UPSETS=1 UNSYNCED=1
+
+  use_answers
+  check 'answers: crashes, and a reopened decision' none DECISIONS=3 CRASHES=1
+
+  check 'reachable: a decision leads to an answer' goal_not_reached GOAL=DECIDED
+  check 'reachable: a reopened decision does' goal_not_reached DECISIONS=3 GOAL=REOPENED
+  check 'reachable: a crash ends in a failure' goal_not_reached CRASHES=1 GOAL=CRASH_FAILED
+
+  check 'bug: absent voters are not counted' answers_kept MAY_STALL=1 BUG_IGNORES_ABSENT=1
+  check 'bug: a snapshot needs no backing' answers_kept MAY_STALL=1 BUG_NO_BACKING=1
+  check 'bug: a later decision in the log is ignored' answers_kept DECISIONS=3 RESTARTS=1 MAY_STALL=1 BUG_IGNORES_LATER=1
+  check 'bug: a member runs what it abstains from' answers_kept CRASHES=1 MAY_STALL=1 BUG_ABSTAINER_RUNS=1
 }
 
 large() {
@@ -115,13 +128,31 @@ large() {
   check 'no cycle: forming, and a lost disk' none LOSSES=1 UPSETS=1 UNSYNCED=1
   check 'no cycle: an old copy' none COPIES=1 UPSETS=1
   check 'no cycle: a restore' none RESTORE=1 UPSETS=1
+
+  large_answers
+}
+
+large_answers() {
+  use_answers
+  check 'answers: a restart, and outvoted members' none DECISIONS=3 CRASHES=1 RESTARTS=1 OUTVOTES=1
+  check 'answers: a delayed report' none DECISIONS=3 CRASHES=1 DELAYS=1
+  check 'answers: two entries, and crashes' none ENTRIES=2 CRASHES=1
+
+  check 'bug: votes count whatever decision they follow' answers_kept DECISIONS=3 MAY_STALL=1 BUG_ANY_EPOCH=1
+  check 'bug: votes count during an installation' answers_kept DECISIONS=3 MAY_STALL=1 BUG_COUNTS_INSTALLING=1
+  check 'bug: the sender says which votes are overruled' answers_kept ENTRIES=2 DECISIONS=0 DELAYS=1 MAY_STALL=1 BUG_SENDER_COVERS=1
+  check 'bug: a damaged member takes any snapshot' answers_kept MAY_STALL=1 BUG_DAMAGED_TAKES_ANY=1
+  check 'bug: an abstention outlives a snapshot' answers_kept DECISIONS=3 CRASHES=1 MAY_STALL=1 BUG_STILL_ABSTAINS=1
+  check 'bug: the chosen member abstains from a later entry' not_stuck ENTRIES=2 CRASHES=1 BUG_BLOCKED_HOLDER=1
+  check 'bug: an overruled leader does not hand over' not_stuck ENTRIES=2 CRASHES=1 BUG_KEEPS_LEADING=1
 }
 
 hash_bits=25
 case ${1:-} in
   '') hash_bits=21; small ;;
   --large) large ;;
+  --large-answers) large_answers ;;
   --try) use_cluster; check 'the given parameters' none "${@:2}" ;;
   --try-answers) use_answers; check 'the given parameters' none "${@:2}" ;;
-  *) fail 'usage: run.sh [--large | --try NAME=VALUE... | --try-answers NAME=VALUE...]' ;;
+  *) fail 'usage: run.sh [--large | --large-answers | --try NAME=VALUE... | --try-answers NAME=VALUE...]' ;;
 esac
