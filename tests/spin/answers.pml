@@ -25,6 +25,7 @@
 typedef Standing {
   byte data;
   byte first;     /* it has no votes for the entries before this one */
+  byte adopted;   /* an earlier entry for which it knows its digest, because a decision has chosen that */
   byte confirmed;
   byte abstains;  /* the entry that it will not run, or 0 */
   byte epoch;     /* the number of decisions that it knows */
@@ -74,20 +75,22 @@ hidden byte answers_kept, not_stuck, goal_not_reached;
 
 #define NEWEST(a) decided[own[a].epoch]
 #define SETTLES(d) (d.kind == CHOOSE || d.kind == FAIL)
-#define HAS_DIGEST(s, d) (HAS(s, d.entry) && DIGEST(s.data, d.entry) == d.digest)
+#define KNOWS(s, at) (HAS(s, at) || s.adopted == (at))
+#define HAS_NAMED_DATA(s, d) (KNOWS(s, d.entry) && DIGEST(s.data, d.entry) == d.digest)
 #define IS_VOID(a) (is_wrong[a] || installing[a] && !BUG_COUNTS_INSTALLING)
 #define OVERRULED_BY_DECISION(a) (SETTLES(NEWEST(a)) && \
   (NEWEST(a).kind == CHOOSE && own[a].abstains && own[a].abstains <= NEWEST(a).entry || \
-   HAS(own[a], NEWEST(a).entry) && DIGEST(own[a].data, NEWEST(a).entry) != NEWEST(a).digest))
+   KNOWS(own[a], NEWEST(a).entry) && DIGEST(own[a].data, NEWEST(a).entry) != NEWEST(a).digest))
 /* Whether the newest decision of member a has chosen the data of member b. */
-#define IS_CHOSEN(a, b) (SETTLES(NEWEST(a)) && !view[b].is_void && HAS_DIGEST(view[b], NEWEST(a)))
+#define IS_CHOSEN(a, b) (SETTLES(NEWEST(a)) && counts[b] && \
+  (HAS_NAMED_DATA(view[b], NEWEST(a)) || a != b && !BUG_KEEPS_LEADING && view[b].confirmed >= NEWEST(a).entry))
 #define MAY_RUN(a) (LENGTH(own[a].data) < ENTRIES && !is_wrong[a] && !installing[a] && !OVERRULED_BY_DECISION(a) && \
   (own[a].abstains != LENGTH(own[a].data) + 1 || BUG_ABSTAINER_RUNS))
 
 /* ---- The rules. They change only scratch variables. ---- */
 
 inline copy_standing(to, from) {
-  to.data = from.data; to.first = from.first; to.confirmed = from.confirmed;
+  to.data = from.data; to.first = from.first; to.adopted = from.adopted; to.confirmed = from.confirmed;
   to.abstains = from.abstains; to.epoch = from.epoch; to.is_void = from.is_void
 }
 
@@ -163,6 +166,9 @@ inline may_replace(a, snapshot) {
       result = BEGINS_WITH(snapshot.data, own[a].data) || LENGTH(own[a].data) <= MAX(snapshot.confirmed, snapshot.covered)
     fi
   fi;
+  for (turn : 1 .. snapshot.confirmed) { /* Backing::vote may be that of any entry */
+    result = result || HAS(own[a], turn) && DIGEST(own[a].data, turn) != DIGEST(snapshot.data, turn)
+  }
   result = result && LENGTH(snapshot.data) >= LENGTH(own[a].data)
 }
 
@@ -181,7 +187,7 @@ inline reopening(a) {
   ruling.digest = NEWEST(a).digest;
   EACH(peer) {
     find_blocked(peer);
-    WHEN(!blocked && (IS_CHOSEN(a, peer) || !BUG_KEEPS_LEADING && counts[peer] && view[peer].confirmed >= ruling.entry), ruling.kind = 0)
+    WHEN(!blocked && IS_CHOSEN(a, peer), ruling.kind = 0)
   }
 }
 
@@ -195,8 +201,10 @@ inline settling(a) {
   EACH(peer) {
     vote[peer] = 0;
     gives_up[peer] = 0;
-    WHEN(counts[peer] && (peer == a || SHARE(a, peer, disputed - 1)),
-         vote[peer] = (HAS(view[peer], disputed) || HAS(view[a], disputed) && SHARE(a, peer, disputed) -> DIGEST(view[peer].data, disputed) : 0);
+    WHEN(counts[peer] && (peer == a || SHARE(a, peer, disputed - 1) || view[peer].confirmed >= disputed - 1),
+         result = HAS(view[peer], disputed) || KNOWS(view[a], disputed) && SHARE(a, peer, disputed) ||
+                  possible && HAS_NAMED_DATA(view[peer], NEWEST(a));
+         vote[peer] = (result -> DIGEST(view[peer].data, disputed) : 0);
          gives_up[peer] = view[peer].abstains == disputed);
     unknown = unknown + (!vote[peer] && !gives_up[peer] && !BUG_IGNORES_ABSENT);
     sum = sum + gives_up[peer]
@@ -214,7 +222,7 @@ inline settling(a) {
   }
   ruling.entry = disputed;
   if
-  :: !conflict || unknown >= MAJORITY || possibles > 1 || disputed <= own[a].first -> skip
+  :: !conflict || unknown >= MAJORITY || possibles > 1 || disputed <= own[a].first && disputed != NEWEST(a).entry -> skip
   :: else ->
     if
     :: N - sum < MAJORITY -> ruling.kind = FAIL; ruling.digest = THEN(DIGEST(own[a].data, disputed - 1), FAILED)
@@ -277,12 +285,13 @@ inline find_leader_moves(a) {
   arbitrate(a);
   can_act[a] = ruling.kind > 0;
   successors[a] = 0;
+  find_parting(a);
   EACH(who) { /* Healing::transfer_leadership() */
     overruled_by(a, who);
     WHEN(who != a && !is_wrong[who] &&
          (is_wrong[a] || differs ||
-          counts[who] && OVERRULED_BY_DECISION(a) && (IS_CHOSEN(a, who) || !BUG_KEEPS_LEADING && view[who].confirmed >= NEWEST(a).entry) ||
-          counts[who] && own[a].abstains && !BUG_BLOCKED_HOLDER && LENGTH(view[who].data) >= own[a].abstains && SHARE(a, who, LENGTH(own[a].data))),
+          OVERRULED_BY_DECISION(a) && IS_CHOSEN(a, who) ||
+          !parting && own[a].abstains && !BUG_BLOCKED_HOLDER && counts[who] && LENGTH(view[who].data) >= own[a].abstains),
          successors[a] = successors[a] | 1 << who)
   }
   turn = LENGTH(own[a].data);
@@ -434,7 +443,11 @@ end:
   :: d_step { arriving[me].data -> drop_snapshot(me); printf("%d drops its snapshot\n", me) }
   :: d_step { installing[me] ->
        own[me].data = arriving[me].data;
-       own[me].first = (BUG_FORGETS_VOTES -> LENGTH(own[me].data) : 0);
+       own[me].first = LENGTH(own[me].data);
+       own[me].adopted = 0;
+       other = own[me].epoch - (NEWEST(me).kind == REOPEN); /* Tally::installed() */
+       WHEN(other == arriving[me].decision && decided[other].entry < own[me].first && !BUG_FORGETS_VOTES,
+            own[me].adopted = decided[other].entry);
        own[me].confirmed = 0;
        is_wrong[me] = 0;
        WHEN(own[me].abstains <= LENGTH(own[me].data) && !BUG_STILL_ABSTAINS, own[me].abstains = 0);
@@ -450,15 +463,15 @@ end:
        delayed_set = delayed_set | 1 << me;
        printf("%d sends a report that others keep\n", me) }
   :: d_step { delayed_set >> me & 1 ->
-       delayed[me].data = 0; delayed[me].first = 0; delayed[me].confirmed = 0;
+       delayed[me].data = 0; delayed[me].first = 0; delayed[me].adopted = 0; delayed[me].confirmed = 0;
        delayed[me].abstains = 0; delayed[me].epoch = 0; delayed[me].is_void = 0;
        delayed_set = delayed_set & ~(1 << me) }
 
   /* Restart. The data, the abstention and the log stay, but not what the member knew to be committed or confirmed. */
   :: atomic { restarts < RESTARTS && !installing[me] && (own[me].epoch || own[me].confirmed) ->
        PICK(other, 0, own[me].epoch); PICK(upto, 0, own[me].confirmed); d_step {
-       WHEN(other < own[me].epoch || upto < own[me].confirmed,
-            restarts++; own[me].epoch = other; own[me].confirmed = upto;
+       WHEN(other < own[me].epoch || upto < own[me].confirmed || own[me].adopted,
+            restarts++; own[me].epoch = other; own[me].confirmed = upto; own[me].adopted = 0;
             printf("%d restarts, and knows decision %d\n", me, other));
        end_step() } }
 
