@@ -507,12 +507,12 @@ Result<Opened> start_member(const Surroundings& surroundings, const Options& opt
   if (auto begun = has_run ? begin_next_run(surroundings, options, *started) : Result<void>(); !begun)
     return fail(begun.error());
   started->store->keep_redo_log(started->redo_log);
+  const auto abstention = abstain_at_start(files, options, *started->store, *started->log, traced->crashing);
+  if (!abstention) return fail(abstention.error());
+  started->abstention = *abstention;
   const auto fenced = fence_wrong_data(files, options, *started);
   if (!fenced) return fail(fenced.error());
   if (*fenced) return started;
-  auto abstention = abstain_at_start(files, options, *started->store, *started->log, traced->crashing);
-  if (!abstention) return fail(abstention.error());
-  started->abstention = *abstention;
   const auto& recovered = started->log->recovered();
   // The others may have made that entry fail, and this member learns of it only once it runs.
   if (!*abstention && started->store->applied().configuration.has_other_voters(started->identity.node_id) &&

@@ -81,7 +81,10 @@ void Core::State::handle(const Message& envelope, AppendRequest& request) {
   if (!plausible(envelope, request) || !hear_leader(envelope.from)) return ignore();
   // A snapshot is about to replace the log. The leader will try again.
   if (offer.has_value()) return;
-  if (overfull()) request.entries.clear();
+  if (overfull()) {  // an empty entry may carry the decision without which nothing more is applied
+    const auto has_work = [](const Entry& entry) { return entry.type != EntryType::noop; };
+    request.entries.erase(std::ranges::find_if(request.entries, has_work), request.entries.end());
+  }
   accept(envelope, request);
 }
 

@@ -65,7 +65,7 @@ hidden Snapshot offer;
 hidden Decision ruling;
 hidden byte counts[N], vote[N], gives_up[N], can_act[N], successors[N];
 hidden byte peer, third, turn, who, leader, sum, unknown, possible, possibles, disputed, parting, differs;
-hidden byte result, conflict, blocked, anew, moves, finished;
+hidden byte receivers, result, conflict, blocked, anew, moves, finished;
 hidden byte answers_kept, not_stuck, goal_not_reached;
 
 #define HAS(s, at) (s.first <= (at) && (at) <= LENGTH(s.data))
@@ -166,6 +166,11 @@ inline may_replace(a, snapshot) {
       result = BEGINS_WITH(snapshot.data, own[a].data) || LENGTH(own[a].data) <= MAX(snapshot.confirmed, snapshot.covered)
     fi
   fi;
+  WHEN(!is_wrong[a] && !BUG_NO_BACKING && !BUG_TAKES_FAILED_RUN && SETTLES(NEWEST(a)) && LENGTH(own[a].data) < NEWEST(a).entry &&
+       NEWEST(a).entry <= LENGTH(snapshot.data) && snapshot.decision != own[a].epoch && snapshot.confirmed < NEWEST(a).entry,
+       result = 0);
+  WHEN(!is_wrong[a] && !BUG_NO_BACKING && !BUG_IGNORES_LATER && !parting && logged[a] != own[a].epoch &&
+       snapshot.confirmed < LENGTH(snapshot.data), result = 0);
   for (turn : 1 .. snapshot.confirmed) { /* Backing::vote may be that of any entry */
     result = result || HAS(own[a], turn) && DIGEST(own[a].data, turn) != DIGEST(snapshot.data, turn)
   }
@@ -175,9 +180,9 @@ inline may_replace(a, snapshot) {
 /* Confirming::holders(): sets `blocked` if member b cannot pass on its data, because no member installs an older state. */
 inline find_blocked(b) {
   blocked = is_wrong[b] || unheard >> b & 1;
-  EACH(third) {
-    WHEN(!BUG_BLOCKED_HOLDER && view[b].abstains && LENGTH(view[third].data) >= view[b].abstains, blocked = 1)
-  }
+  receivers = 0;
+  EACH(third) { receivers = receivers + (LENGTH(view[third].data) < view[b].abstains) }
+  WHEN(!BUG_BLOCKED_HOLDER && view[b].abstains && receivers < MAJORITY, blocked = 1)
 }
 
 /* Arbiter::reopening() */
@@ -185,6 +190,7 @@ inline reopening(a) {
   ruling.kind = (NEWEST(a).kind == CHOOSE -> REOPEN : 0);
   ruling.entry = NEWEST(a).entry;
   ruling.digest = NEWEST(a).digest;
+  EACH(peer) { WHEN(view[peer].abstains && IS_CHOSEN(a, peer), ruling.kind = REOPEN) }
   EACH(peer) {
     find_blocked(peer);
     WHEN(!blocked && IS_CHOSEN(a, peer), ruling.kind = 0)
@@ -446,7 +452,7 @@ end:
        own[me].first = LENGTH(own[me].data);
        own[me].adopted = 0;
        other = own[me].epoch - (NEWEST(me).kind == REOPEN); /* Tally::installed() */
-       WHEN(other == arriving[me].decision && decided[other].entry < own[me].first && !BUG_FORGETS_VOTES,
+       WHEN(other == arriving[me].decision && decided[other].entry < own[me].first,
             own[me].adopted = decided[other].entry);
        own[me].confirmed = 0;
        is_wrong[me] = 0;

@@ -20,7 +20,7 @@ use_answers() {
   model=answers.pml defaults=(VOTERS=3 ENTRIES=1 DECISIONS=1 SNAPSHOTS=1) depth=1000000
   parameters=(VOTERS ENTRIES DECISIONS SNAPSHOTS CRASHES OUTVOTES DELAYS RESTARTS MAY_STALL GOAL
     BUG_IGNORES_ABSENT BUG_ANY_EPOCH BUG_NO_BACKING BUG_IGNORES_LATER BUG_COUNTS_INSTALLING BUG_SENDER_COVERS
-    BUG_DAMAGED_TAKES_ANY BUG_ABSTAINER_RUNS BUG_STILL_ABSTAINS BUG_BLOCKED_HOLDER BUG_KEEPS_LEADING BUG_FORGETS_VOTES)
+    BUG_DAMAGED_TAKES_ANY BUG_ABSTAINER_RUNS BUG_STILL_ABSTAINS BUG_BLOCKED_HOLDER BUG_KEEPS_LEADING BUG_TAKES_FAILED_RUN)
 }
 
 if ! command -v spin > /dev/null; then
@@ -140,10 +140,11 @@ large_answers() {
 
   check 'bug: votes count whatever decision they follow' answers_kept DECISIONS=3 MAY_STALL=1 BUG_ANY_EPOCH=1
   check 'bug: votes count during an installation' answers_kept DECISIONS=3 MAY_STALL=1 BUG_COUNTS_INSTALLING=1
-  check 'bug: the sender says which votes are overruled' answers_kept ENTRIES=2 DECISIONS=0 DELAYS=1 MAY_STALL=1 BUG_SENDER_COVERS=1
+  check 'bug: the sender says which votes are overruled' answers_kept ENTRIES=2 DELAYS=1 MAY_STALL=1 BUG_SENDER_COVERS=1
   check 'bug: a damaged member takes any snapshot' answers_kept MAY_STALL=1 BUG_DAMAGED_TAKES_ANY=1
   check 'bug: an abstention outlives a snapshot' answers_kept DECISIONS=3 CRASHES=1 MAY_STALL=1 BUG_STILL_ABSTAINS=1
   check 'bug: the chosen member abstains from a later entry' not_stuck ENTRIES=2 CRASHES=1 BUG_BLOCKED_HOLDER=1
+  check 'bug: a snapshot brings back an entry that has failed' not_stuck CRASHES=1 BUG_TAKES_FAILED_RUN=1
   check 'bug: an overruled leader does not hand over' not_stuck ENTRIES=2 CRASHES=1 BUG_KEEPS_LEADING=1
 }
 

@@ -276,11 +276,17 @@ std::optional<Index> Tally::may_replace(const std::optional<services::Backing>& 
                           !decisions_.has_later();
   if (is_decided) return every_index;
   const Index confirmed = std::min(backing->confirmed, last);
+  // If an entry has failed, only the members that have not run it can get the data that counts.
+  if (settles(decision) && own_.chain.last() < decision->entry && decision->entry <= last &&
+      backing->decision != decision->index && confirmed < decision->entry)
+    return std::nullopt;
   const auto own = backing->vote.index ? own_.chain.digest_at(backing->vote.index) : std::nullopt;
   const bool shares_vote = own == backing->vote.digest;
   if (own && !shares_vote && backing->vote.index <= confirmed) return every_index;
   if (const Index parting = overruled_at_ ? overruled_at_ : abstains_)
     return parting <= confirmed ? std::optional(every_index) : std::nullopt;
+  if (confirmed < last && decisions_.has_later())
+    return std::nullopt;  // this member may have acted on it before a restart
   const Index covered = std::max(confirmed, shares_vote ? std::min(backing->vote.index, last) : Index());
   return own_.chain.last() <= covered ? std::optional(covered) : std::nullopt;
 }

@@ -63,6 +63,8 @@ class Tally {
   Index overruled_at() const { return overruled_at_; }
   /// Whether the newest decision has chosen the data of this member, which may be this one.
   bool is_chosen(NodeId member) const;
+  /// Whether the newest decision is about an entry that this member has not seen confirmed.
+  bool has_open_choice() const { return decisions_.newest() && decisions_.newest()->entry > own_.confirmed; }
   /// Whether a decision for the data of this member counts for more than a majority with other data at this entry.
   bool outranks_majority_at(Index entry) const {
     return is_chosen(core_.id()) && std::min(entry, own_.confirmed.next()) <= decisions_.newest()->entry;

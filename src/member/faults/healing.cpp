@@ -29,6 +29,14 @@ bool knows_earlier_dispute(const Tally& tally, const Tally::Peer& peer) {
          std::ranges::any_of(tally.peers(), differs);
 }
 
+/// Whether overruled members would take the snapshots of `other`, but not those of this member, which cannot tell whether it has
+/// the chosen data.
+bool has_better_claim(const Tally& tally, NodeId self, NodeId other) {
+  const auto needs_copy = [](const auto& peer) { return peer.second.standing.is_void; };
+  return tally.has_open_choice() && !tally.is_chosen(self) && tally.is_chosen(other) &&
+         std::ranges::any_of(tally.peers(), needs_copy);
+}
+
 }  // namespace
 
 void Healing::begin(const Error& why, Index at_least, bool outvoted) {
@@ -99,7 +107,9 @@ void Healing::tick() {
   const auto needs_copy = [](const auto& peer) { return peer.second.standing.is_void; };
   const Tally& tally = parts_.tally;
   if (!tally.is_stuck() || parts_.driver.core().role() != Role::leader) return;
-  const auto judges_better = [&](const auto& peer) { return knows_earlier_dispute(tally, peer.second); };
+  const auto judges_better = [&](const auto& peer) {
+    return knows_earlier_dispute(tally, peer.second) || has_better_claim(tally, parts_.driver.core().id(), peer.first);
+  };
   if ((tally.abstains() && std::ranges::any_of(tally.peers(), needs_copy)) ||
       std::ranges::any_of(tally.peers(), judges_better))
     transfer_leadership();
@@ -147,7 +157,7 @@ void Healing::transfer_leadership() {
     if (reason_ || tally.overruled_at()) return reason_ || tally.overrules(id);
     const auto peer = tally.peers().find(id);
     if (peer == tally.peers().end() || peer->second.standing.is_void) return false;
-    return knows_earlier_dispute(tally, peer->second) ||
+    return knows_earlier_dispute(tally, peer->second) || has_better_claim(tally, parts_.driver.core().id(), id) ||
            (tally.abstains() && peer->second.votes.last() >= tally.abstains());
   });
 }

@@ -99,6 +99,13 @@ TEST_CASE("a member that abstains takes a snapshot only once that entry is settl
   CHECK(member.takes({.confirmed = Index{3}}));
 }
 
+TEST_CASE("a member that has not run a settled entry takes only the data that was chosen") {
+  Counting member("ab");
+  member.decide(Index{5}, Index{3}, 'X');
+  CHECK_FALSE(member.takes({.confirmed = Index{2}}));
+  CHECK(member.takes({.confirmed = Index{2}, .decision = Index{5}}));
+}
+
 TEST_CASE("a voter whose data has differed before the disputed entry counts as unknown") {
   Counting member("abc");
   member.hear(2, "abX");
