@@ -52,6 +52,7 @@
 #include <boost/asio.hpp>
 
 #include "flotilla/db.hpp"
+#include "flotilla/detail/confirmation.hpp"
 #include "flotilla/stream.hpp"
 
 namespace boost::beast {
@@ -324,6 +325,7 @@ class AsioSubscription {
           auto wait = std::make_shared<Wait<decltype(done)>>(*this, std::move(done));
           const std::lock_guard lock(mutex_);
           if (closed_) return;  // the end of `wait` reports this
+          what_.from = *position_;
           auto begun = db_.subscribe(what_, [wait](const News& news) { wait->tell(news); });
           if (!begun) return wait->end(tl::unexpected(begun.error()));
           subscription_ = std::move(*begun);
@@ -339,32 +341,48 @@ class AsioSubscription {
   }
 
  private:
+  /// Where the next wait continues. A wait shares it, because it may end on another thread while this object is destroyed.
+  using Position = std::shared_ptr<std::optional<FeedPosition>>;
+
   /// Reports the first News. If the subscription ends before any arrives, the destructor reports Errc::closed.
   template <class Done>
-  class Wait {
+  class Wait : public std::enable_shared_from_this<Wait<Done>> {
    public:
-    Wait(AsioSubscription& of, Done done) : of_(of), done_(std::move(done)) {}
+    Wait(AsioSubscription& of, Done done) : db_(of.db_), position_(of.position_), done_(std::move(done)) {}
     Wait(const Wait&) = delete;
     Wait& operator=(const Wait&) = delete;
     ~Wait() { end(tl::unexpected(Error(Errc::closed, "the subscription or the database was closed"))); }
 
     void end(Result<Changes> result) {
-      if (!std::exchange(ended_, true)) done_(std::move(result));
+      if (std::exchange(ended_, true)) return;
+      if (result) *position_ = result->position;
+      done_(std::move(result));
     }
     void tell(const News& news) {
-      if (!ended_) end(of_.take(news));
+      if (std::exchange(is_told_, true)) return;
+      Result<Changes> next = take(db_, news);
+      if (!next || !next->view) return end(std::move(next));
+      // This view is newer than that of the news, so it may not be confirmed yet.
+      const auto held = std::make_shared<Changes>(std::move(*next));
+      detail::when_confirmed(db_, detail::SeenState::of(*held->view),
+                             [weak = this->weak_from_this(), held](const Result<void>& confirmed) {
+                               if (const auto self = weak.lock())
+                                 self->end(confirmed.map([&] { return std::move(*held); }));
+                             });
     }
 
    private:
-    AsioSubscription& of_;
+    DB& db_;
+    const Position position_;
     const Done done_;
+    bool is_told_ = false;
     bool ended_ = false;
   };
 
-  Result<Changes> take(const News& news) {
+  static Result<Changes> take(DB& db, const News& news) {
     Changes next{news.position, {}, {}};
     if (news.view != nullptr) {  // it ends with this call, so the caller gets a newer one
-      ReadResult read = db_.read();
+      ReadResult read = db.read();
       if (!read) return tl::unexpected(read.error());
       next.view = std::move(*read);
       next.position = {news.position.cluster_id, next.view->index(), next.view->digest()};
@@ -373,12 +391,12 @@ class AsioSubscription {
       next.changes.push_back({event.index, event.time, event.operation, std::string(event.table),
                               std::string(event.key), std::string(event.value)});
     }
-    what_.from = next.position;
     return next;
   }
 
   DB& db_;
   Subscribe what_;
+  const Position position_ = std::make_shared<std::optional<FeedPosition>>(what_.from);
   std::mutex mutex_;
   // Guarded by mutex_:
   Subscription subscription_;  ///< of the newest wait

@@ -193,6 +193,12 @@ void detail::when_confirmed(DB& db, const SeenState& seen, std::function<void(Re
   impl->when_confirmed({seen.index, seen.digest}, std::move(done), call);
 }
 
+Result<detail::AnswerOf<Bytes>> detail::query_confirmed(DB& db, std::string_view name, const std::vector<Bytes>& args,
+                                                        const Caller& caller) {
+  DbImpl* const impl = DbAccess::impl_of(db);
+  return impl != nullptr ? impl->queries().run_confirmed(name, args, caller) : fail(moved_from());
+}
+
 std::chrono::milliseconds detail::request_memory_of(DB& db) {
   return DbAccess::impl_of(db)->options().request_memory;
 }
@@ -352,8 +358,8 @@ void run_long_read(DB& db, std::function<void()> work, CompletionOf<void> done, 
                                         .fail = [done = std::move(done)](const Error& why) { done(fail(why)); }});
 }
 
-void make_backup_to_send(DB& db, CompletionOf<Backup> done, Abandoned abandoned) {
-  db::make_backup(*DbAccess::impl_of(db), db::Job::Kind::copy, std::move(done), std::move(abandoned));
+void make_backup_to_send(DB& db, CompletionOf<Backup> done, Abandoned abandoned, Consistency consistency) {
+  db::make_backup(*DbAccess::impl_of(db), db::Job::Kind::copy, std::move(done), std::move(abandoned), consistency);
 }
 
 }  // namespace flotilla::detail

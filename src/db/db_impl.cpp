@@ -39,6 +39,7 @@
 #include "flotilla/model/tokens.hpp"
 #include "net/links/mux.hpp"
 #include "net/port/stream_mux.hpp"
+#include "state/apply/own_votes.hpp"
 
 namespace flotilla::detail {
 namespace {
@@ -300,6 +301,21 @@ void DbImpl::when_confirmed(const DigestAt& seen, std::function<void(Result<void
   member_->when_confirmed(seen, std::move(done), call);
 }
 
+Result<void> DbImpl::await_confirmed(const DigestAt& seen, const CallOptions& call) {
+  if (is_confirmed(seen)) return {};
+  const auto promise = std::make_shared<std::promise<Result<void>>>();
+  auto confirmed = promise->get_future();
+  when_confirmed(
+      seen, [promise](Result<void> result) { promise->set_value(std::move(result)); }, call);
+  return confirmed.get();
+}
+
+std::uint64_t DbImpl::database_number() const {
+  state::OwnVotes::Copy votes;
+  member_->storage().store().votes().update(votes);
+  return votes.database;
+}
+
 Result<ReadTxn> DbImpl::read_local() {
   if (auto refused = refuse()) return fail(std::move(*refused));
   return member_->read();
@@ -320,13 +336,8 @@ Result<ReadTxn> DbImpl::read_after(Index at_least, const CallOptions& call) {
   auto txn = read_local();
   if (!txn || at_least || member_->is_confirmed({txn->index(), txn->digest()})) return txn;
   // The transaction has also seen entries that came after the barrier.
-  std::promise<Result<void>> confirmation;
-  auto confirmed = confirmation.get_future();
   const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
-  member_->when_confirmed({txn->index(), txn->digest()},
-                          [&confirmation](Result<void> result) { confirmation.set_value(std::move(result)); },
-                          {.timeout = left});
-  return confirmed.get().map([&] { return std::move(*txn); });
+  return await_confirmed({txn->index(), txn->digest()}, {.timeout = left}).map([&] { return std::move(*txn); });
 }
 
 void DbImpl::change(member::Change change, Done done, const CallOptions& call, files::Cancelled cancelled) {

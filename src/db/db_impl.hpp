@@ -47,6 +47,10 @@ class DbImpl {
   /// See flotilla/detail/confirmation.hpp.
   bool is_confirmed(const DigestAt& seen) { return !refuse() && member_->is_confirmed(seen); }
   void when_confirmed(const DigestAt& seen, std::function<void(Result<void>)> done, const CallOptions& call);
+  /// The blocking form of when_confirmed().
+  Result<void> await_confirmed(const DigestAt& seen, const CallOptions& call);
+  /// Grows whenever the data of this member is replaced.
+  std::uint64_t database_number() const;
   /// See member::Applier::read_at().
   void read_at(Index index, std::function<void(Result<ReadTxn>)> done) { member_->read_at(index, std::move(done)); }
   Result<ReadTxn> read_after(Index at_least, const CallOptions& call);

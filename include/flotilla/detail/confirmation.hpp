@@ -6,6 +6,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <string_view>
+#include <vector>
 
 #include "flotilla/db.hpp"
 
@@ -25,5 +27,9 @@ bool is_confirmed(DB& db, const SeenState& seen);
 /// first, so that the read must be repeated.
 void when_confirmed(DB& db, const SeenState& seen, std::function<void(Result<void>)> done,
                     const CallOptions& call = {});
+/// Runs a query in the newest local state, and blocks this thread until that state is confirmed. After a barrier, that makes the
+/// query linearizable.
+Result<AnswerOf<Bytes>> query_confirmed(DB& db, std::string_view name, const std::vector<Bytes>& args,
+                                        const Caller& caller);
 
 }  // namespace flotilla::detail

@@ -18,6 +18,8 @@ using Abandoned = std::function<bool()>;
 void run_long_read(DB& db, std::function<void()> work, CompletionOf<void> done, Abandoned abandoned = {});
 
 /// Makes a backup for a client. A backup takes as much disk space as the data, so the next one waits until the Backup is destroyed.
-void make_backup_to_send(DB& db, CompletionOf<Backup> done, Abandoned abandoned);
+/// Unless `consistency` is local, `done` waits until the data is confirmed. The caller is responsible for the barrier.
+void make_backup_to_send(DB& db, CompletionOf<Backup> done, Abandoned abandoned,
+                         Consistency consistency = Consistency::local);
 
 }  // namespace flotilla::detail

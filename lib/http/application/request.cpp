@@ -126,7 +126,9 @@ Result<model::Answer<>> Calls::run_query(std::string_view name, const std::vecto
   if (!wanted) return fail(wanted.error());
   visit_.has_queried = true;
   if (const Result<void> current = catch_up(visit_, *wanted); !current) return fail(current.error());
-  Result<model::Answer<>> answer = visit_.db.query(name, args, options);
+  Result<model::Answer<>> answer = wanted->consistency == Consistency::linearizable
+                                       ? detail::query_confirmed(visit_.db, name, args, options.caller)
+                                       : visit_.db.query(name, args, options);
   if (answer) visit_.index = answer->index;
   return answer;
 }

@@ -74,17 +74,14 @@ Reply openapi_reply_in(const Exchange& exchange, const ReadTxn& txn) {
 }  // namespace
 
 asio::awaitable<void> answer_schema(Exchange& exchange) {
-  Result<ReadTxn> txn = co_await open_read(exchange);
-  Reply reply = read_reply(exchange, txn, schema_reply);
-  co_await exchange.send(std::move(reply));
+  return read_and_send(exchange, schema_reply);
 }
 
 asio::awaitable<void> answer_openapi(Exchange& exchange) {
+  if (exchange.target.flag("typed"))
+    co_return co_await read_and_send(exchange, openapi_reply_in, "consistency, typed, readable");
   Reply reply;
-  if (exchange.target.flag("typed")) {
-    Result<ReadTxn> txn = co_await open_read(exchange, "consistency, typed, readable");
-    reply = read_reply(exchange, txn, openapi_reply_in);
-  } else if (const auto wrong = exchange.check_parameters("typed")) {
+  if (const auto wrong = exchange.check_parameters("typed")) {
     reply = make_reply(*wrong);
   } else if (exchange.is_named()) {
     Result<ReadTxn> txn = exchange.read();

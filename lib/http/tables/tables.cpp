@@ -48,12 +48,6 @@ Reply value_of(const Exchange& exchange, const ReadTxn& txn) {
   return reply;
 }
 
-asio::awaitable<void> read_and_send(Exchange& exchange, ReplyOf reply_of, std::string_view parameters = "consistency") {
-  Result<ReadTxn> txn = co_await open_read(exchange, parameters);
-  Reply reply = read_reply(exchange, txn, reply_of);
-  co_await exchange.send(std::move(reply));
-}
-
 Result<WantedRows> wanted_rows(const Target& target, const ReadTxn& txn, std::size_t default_limit) {
   const std::string prefix = target.value("prefix").value_or("");
   WantedRows wanted{.table = target.second,
@@ -95,6 +89,11 @@ asio::awaitable<void> list_rows(Exchange& exchange) {
   const auto held = exchange.listings.hold(std::move(opened));
   if (!held) co_return co_await exchange.send(held.error());
   const std::shared_ptr<const ReadTxn>& txn = *held;
+  const detail::SeenState seen = detail::SeenState::of(*txn);
+  if (exchange.consistency() == Consistency::linearizable && !detail::is_confirmed(exchange.db, seen)) {
+    const Result<void> confirmed = co_await async_confirmed(exchange.db, seen);
+    if (!confirmed) co_return co_await exchange.send(confirmed.error());
+  }
   Result<WantedRows> wanted = wanted_rows(target, *txn, lines ? SIZE_MAX : 1000);
   if (!wanted) co_return co_await exchange.send(wanted.error());
   const char* const type = lines ? "application/x-ndjson" : "application/json";

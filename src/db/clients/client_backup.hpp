@@ -8,6 +8,7 @@
 #include "client/frame_stream.hpp"
 #include "db/clients/client_flow.hpp"
 #include "flotilla/backup.hpp"
+#include "flotilla/db.hpp"
 
 namespace flotilla::detail {
 class DbImpl;
@@ -22,7 +23,7 @@ class ClientBackup final : public ClientFlow, public std::enable_shared_from_thi
   ClientBackup(detail::DbImpl& db, std::shared_ptr<client::FrameStream> frames, std::uint64_t id)
       : db_(db), frames_(std::move(frames)), id_(id) {}
 
-  void start();
+  void start(Consistency consistency);
   void go_on() override;
   void end() override {
     ended_ = true;

@@ -59,8 +59,8 @@ bool was_read(const KeyValue& pair, const Rows& rows, TableKind kind) {
   return rows.backward ? pair.second >= rows.after->second : pair.second <= rows.after->second;
 }
 
-/// Returns the answer, or nullopt if it needs another turn.
-using Read = std::function<std::optional<Result<std::string>>(const Turn&)>;
+/// Returns the answer, or nullopt if it needs another turn. With an answer from the data, it also says which state it has seen.
+using Read = std::function<std::optional<Result<std::string>>(const Turn&, DigestAt& seen)>;
 
 /// Reads one page from one transaction.
 class PageReader {
@@ -72,6 +72,7 @@ class PageReader {
         table_(txn_.table(wanted.table)),
         range_(rows_.backward ? table_.range_backward(rows_.low, rows_.high) : table_.range(rows_.low, rows_.high)) {}
 
+  DigestAt seen() const { return {txn_.index(), txn_.digest()}; }
   std::optional<Result<std::string>> read(const Turn& turn) {
     while (at_ != std::default_sentinel && take(*at_)) {
       ++at_;
@@ -107,22 +108,25 @@ class PageReader {
   std::size_t bytes_ = 0;
 };
 
-/// Opens a read transaction, in which the caller has this right.
-Result<ReadTxn> read_as(detail::DbImpl& db, const detail::Caller& caller, const detail::Permission& wanted) {
+/// Opens a read transaction, in which the caller has this right. Unless `seen` is nullptr, it receives the state.
+Result<ReadTxn> read_as(detail::DbImpl& db, const detail::Caller& caller, const detail::Permission& wanted,
+                        DigestAt* seen = nullptr) {
   auto txn = db.read_local();
   if (!txn) return txn;
+  if (seen != nullptr) *seen = {txn->index(), txn->digest()};
   const auto allowed = caller.check(*txn, wanted);
   return allowed ? std::move(txn) : fail(allowed.error());
 }
 
 Read read_page(detail::DbImpl& db, const detail::Caller& caller, client::WantedRows wanted, const Stream& stream) {
-  return [&db, &caller, &stream, wanted = std::move(wanted),
-          reader = std::shared_ptr<PageReader>()](const Turn& turn) mutable -> Read::result_type {
+  return [&db, &caller, &stream, wanted = std::move(wanted), reader = std::shared_ptr<PageReader>()](
+             const Turn& turn, DigestAt& seen) mutable -> Read::result_type {
     if (!reader) {
       auto txn = read_as(db, caller, {Right::read, wanted.table});
       if (!txn) return fail(txn.error());
       reader = std::make_shared<PageReader>(std::move(*txn), wanted, stream);
     }
+    seen = reader->seen();
     return reader->read(turn);
   };
 }
@@ -175,6 +179,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
     std::uint64_t id = 0;
     CallOptions call;
     std::shared_ptr<detail::HeldMemory> memory = {};
+    bool is_linearizable = false;
   };
 
   void receive(const net::ReceivedFrame& frame);
@@ -183,17 +188,19 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   void serve(const Request& request, Ask ask, Decoder& in);
   void greet(const Request& request);
   void run_query(const Request& request, Decoder& in, bool is_live);
-  Result<std::string> list_tables(std::optional<TableKind> only = {});
-  Result<std::string> list_schema(std::string_view only);
+  Result<std::string> list_tables(DigestAt& seen, std::optional<TableKind> only = {});
+  Result<std::string> list_schema(std::string_view only, DigestAt& seen);
   bool ends_with_token();
   void run_command(const Request& request, Decoder& in);
-  void read(const Request& request, Consistency consistency, Read make);
+  void read(Request request, Consistency consistency, Read make);
   void read_on();
+  void answer_read(const Request& request, Result<std::string> result, const DigestAt& seen);
   void consume(const Request& request, Decoder& in);
   void change(const Request& request, Decoder& in);
   void subscribe(const Request& request, Decoder& in);
   void begin_feed(const Request& request, Subscribe wanted);
   void backup(const Request& request, Consistency consistency);
+  void begin_backup(const Request& request, Consistency consistency);
   void summarize(const Request& request, Index at);
   void relay(const Request& request, Decoder& in);
 
@@ -202,7 +209,8 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   void answer_done(const Request& request, const Result<void>& result) {
     answer(request, result ? Result<std::string>(std::string()) : fail(result.error()));
   }
-  bool is_busy() const { return outstanding_ >= outstanding_max || frames_->unsent_bytes() >= unsent_bytes_max; }
+  std::size_t unsent_bytes() const { return frames_->unsent_bytes() + unconfirmed_bytes_; }
+  bool is_busy() const { return outstanding_ >= outstanding_max || unsent_bytes() >= unsent_bytes_max; }
   void release() {
     if (!is_busy() && held_.exchange(false)) frames_->release();
   }
@@ -219,7 +227,8 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   std::deque<std::pair<Request, Read>> reads_;  ///< that wait until earlier answers are sent
   bool is_reading_ = false;  ///< the first of them holds a transaction, so it must not wait for the client
   bool awaits_turn_ = false;
-  std::atomic<std::size_t> outstanding_ = 0;  ///< requests without an answer
+  std::atomic<std::size_t> outstanding_ = 0;        ///< requests without an answer
+  std::atomic<std::size_t> unconfirmed_bytes_ = 0;  ///< of the answers that answer_read() holds
   std::atomic<bool> held_ = false;
   std::atomic<bool> known_ = false;  ///< a request has arrived
 };
@@ -287,8 +296,8 @@ bool ClientSession::ends_with_token() {
   return begun.has_value();
 }
 
-Result<std::string> ClientSession::list_tables(std::optional<TableKind> only) {
-  const auto txn = read_as(db_, caller_, {Right::nothing});
+Result<std::string> ClientSession::list_tables(DigestAt& seen, std::optional<TableKind> only) {
+  const auto txn = read_as(db_, caller_, {Right::nothing}, &seen);
   if (!txn) return fail(txn.error());
   std::vector<std::string> names = txn->tables();
   std::erase_if(names, [&](const std::string& name) {
@@ -297,8 +306,8 @@ Result<std::string> ClientSession::list_tables(std::optional<TableKind> only) {
   return client::encode_record(names);
 }
 
-Result<std::string> ClientSession::list_schema(std::string_view only) {
-  const auto txn = read_as(db_, caller_, {only.empty() ? Right::nothing : Right::read, only});
+Result<std::string> ClientSession::list_schema(std::string_view only, DigestAt& seen) {
+  const auto txn = read_as(db_, caller_, {only.empty() ? Right::nothing : Right::read, only}, &seen);
   if (!txn) return fail(txn.error());
   const std::vector<std::string> all = detail::SchemaRows::of(*txn, only);
   std::vector<std::string> rows;
@@ -337,8 +346,8 @@ void ClientSession::serve(const Request& request, Ask ask, Decoder& in) {
       const auto consistency = static_cast<Consistency>(in.u8());
       std::string table(in.bytes());
       std::string key(in.bytes());
-      read(request, consistency, [this, table = std::move(table), key = std::move(key)](const Turn&) {
-        auto found = state::read_value(ReadResult(read_as(db_, caller_, {Right::read, table})), table, key);
+      read(request, consistency, [this, table = std::move(table), key = std::move(key)](const Turn&, DigestAt& seen) {
+        auto found = state::read_value(ReadResult(read_as(db_, caller_, {Right::read, table}, &seen)), table, key);
         if (!found) return Result<std::string>(fail(found.error()));
         return Result<std::string>(*found ? '\1' + **found : std::string(1, '\0'));
       });
@@ -351,15 +360,16 @@ void ClientSession::serve(const Request& request, Ask ask, Decoder& in) {
     }
     case Ask::tables:
       read(request, in.done() ? Consistency::linearizable : static_cast<Consistency>(in.u8()),
-           [this](const Turn&) { return list_tables(); });
+           [this](const Turn&, DigestAt& seen) { return list_tables(seen); });
       break;
     case Ask::duplicates:
       read(request, Consistency::linearizable,
-           [this](const Turn&) { return list_tables(TableKind::sorted_duplicates); });
+           [this](const Turn&, DigestAt& seen) { return list_tables(seen, TableKind::sorted_duplicates); });
       break;
     case Ask::schema: {
       const auto consistency = static_cast<Consistency>(in.u8());
-      read(request, consistency, [this, only = std::string(in.bytes())](const Turn&) { return list_schema(only); });
+      read(request, consistency,
+           [this, only = std::string(in.bytes())](const Turn&, DigestAt& seen) { return list_schema(only, seen); });
       break;
     }
     case Ask::query:
@@ -422,7 +432,8 @@ void ClientSession::run_command(const Request& request, Decoder& in) {
 }
 
 /// Runs `make` on the thread of the stream, because it may have to wait for the disk.
-void ClientSession::read(const Request& request, Consistency consistency, Read make) {
+void ClientSession::read(Request request, Consistency consistency, Read make) {
+  request.is_linearizable = consistency != Consistency::local;
   const auto begin = [self = shared_from_this(), request, make = std::move(make)] {
     self->reads_.emplace_back(request, make);
     self->read_on();
@@ -440,13 +451,14 @@ void ClientSession::read_on() {
   if (!frames_->is_open()) reads_.clear();
   if (reads_.empty() || awaits_turn_) return;
   const Turn turn;
-  while (!reads_.empty() && frames_->is_open() && (is_reading_ || frames_->unsent_bytes() < unsent_bytes_max)) {
+  while (!reads_.empty() && frames_->is_open() && (is_reading_ || unsent_bytes() < unsent_bytes_max)) {
     auto [request, make] = std::move(reads_.front());
     reads_.pop_front();
-    const auto result = make(turn);
+    DigestAt seen;
+    auto result = make(turn, seen);
     is_reading_ = !result;
     if (result) {
-      answer(request, *result);
+      answer_read(request, std::move(*result), seen);
     } else {
       reads_.emplace_front(std::move(request), std::move(make));
     }
@@ -457,6 +469,25 @@ void ClientSession::read_on() {
       self->read_on();
     });
   }
+}
+
+/// The answer of a linearizable read waits until the state that it has seen is confirmed. Later reads go on meanwhile.
+void ClientSession::answer_read(const Request& request, Result<std::string> result, const DigestAt& seen) {
+  if (!request.is_linearizable || !result || db_.is_confirmed(seen)) return answer(request, result);
+  const std::size_t bytes = result->size();
+  const auto held = std::make_shared<const Result<std::string>>(std::move(result));
+  const auto memory = std::make_shared<detail::HeldMemory>(frames_->stream());
+  memory->set(bytes);
+  unconfirmed_bytes_ += bytes;
+  const auto send = [self = shared_from_this(), request, held, memory, bytes](const Result<void>& confirmed) {
+    self->frames_->post([self, request, held, memory, bytes, confirmed] {
+      self->unconfirmed_bytes_ -= bytes;
+      memory->set(0);  // the stream counts them from now on
+      confirmed ? self->answer(request, *held) : self->answer(request, fail(confirmed.error()));
+      self->read_on();
+    });
+  };
+  db_.when_confirmed(seen, send, request.call);
 }
 
 void ClientSession::consume(const Request& request, Decoder& in) {
@@ -514,14 +545,19 @@ void ClientSession::backup(const Request& request, Consistency consistency) {
     return db_.barrier(
         [self = shared_from_this(), request](const Result<Index>& reached) {
           if (!reached) return self->answer(request, fail(reached.error()));
-          self->frames_->post([self, request] { self->backup(request, Consistency::local); });
+          self->frames_->post([self, request] { self->begin_backup(request, Consistency::linearizable); });
         },
         request.call);
   }
+  begin_backup(request, consistency);
+}
+
+void ClientSession::begin_backup(const Request& request, Consistency consistency) {
+  if (flow_ || !frames_->is_open()) return frames_->close();
   if (!ends_with_token()) return;
   const auto backup = std::make_shared<ClientBackup>(db_, frames_, request.id);
   flow_ = backup;
-  backup->start();
+  backup->start(consistency);
 }
 
 void ClientSession::summarize(const Request& request, Index at) {

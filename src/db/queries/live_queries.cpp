@@ -32,11 +32,6 @@ constexpr std::chrono::milliseconds schema_poll_interval{100};
 /// After this time, a job gives its thread back to the pool, where one-off queries may be waiting.
 constexpr std::chrono::milliseconds time_slice{1};
 
-/// Whether the query itself has failed, and not the member. Such an error holds until the read set changes.
-bool is_query_error(const Error& error) {
-  return error == Errc::invalid_argument || error == Errc::not_found || error == Errc::command_failed;
-}
-
 }  // namespace
 
 /// What the handlers get from one run.
@@ -51,6 +46,13 @@ struct LiveQueries::Outcome {
   client::AnswerSlot::Hash hash = client::AnswerSlot::hash_of(answer);
   /// The token was refused, so the subscriber ends once it has this result.
   bool is_final = !answer && model::is_denied(answer.error());
+};
+
+/// What one run has found.
+struct LiveQueries::Run {
+  std::shared_ptr<const Outcome> outcome;
+  std::optional<state::ReadSet> reads = {};  ///< empty if the member could not run the query, so that it is retried
+  DigestAt seen = {};                        ///< only with `reads`
 };
 
 struct LiveQueries::SharedQuery : WatchedReads::Reads, std::enable_shared_from_this<SharedQuery> {
@@ -318,31 +320,57 @@ void LiveQueries::run_next(RunQueue& queue, Lock& lock) {
   ++query->runs;
   invite_another_thread();
   lock.unlock();
-  std::optional<state::ReadSet> reads;
-  std::shared_ptr<const Outcome> outcome;
-  if (net::thrown_by([&] { outcome = execute(*query, reads); })) reads.reset();
+  Run run;
+  bool is_held = false;
+  static_cast<void>(net::thrown_by([&] {
+    run = execute(*query);
+    if (!run.reads || db_.is_confirmed(run.seen)) return;
+    hold(query, std::exchange(run, {}));
+    is_held = true;
+  }));
   lock.lock();
-  if (query->ended) return;
-  for (Subscriber* const subscriber : query->subscribers) {
-    if (subscriber->runs_before_attach < query->runs) queue_delivery(*subscriber, outcome);
-  }
-  finish_run(*query, std::move(reads));
+  if (!is_held) publish(*query, std::move(run));
 }
 
-/// Runs the query once, without the lock. Leaves `reads` empty if the member could not run it, so that it is retried.
-std::shared_ptr<const LiveQueries::Outcome> LiveQueries::execute(SharedQuery& query,
-                                                                 std::optional<state::ReadSet>& reads) {
+/// Publishes the run once its state is confirmed. If that fails, the handlers get the error, and the query is retried.
+void LiveQueries::hold(const std::shared_ptr<SharedQuery>& query, Run run) {
+  const auto held = std::make_shared<std::optional<Run>>(std::move(run));
+  const auto release = [this, weak = std::weak_ptr(query), held](const Result<void>& confirmed) {
+    submit([this, weak, held, confirmed] {
+      const std::lock_guard lock(mutex_);
+      const std::shared_ptr<SharedQuery> waiting = weak.lock();
+      if (waiting && *held) {  // a job that has thrown is repeated
+        if (!confirmed) *held = Run{Outcome::of(fail(confirmed.error()))};
+        publish(*waiting, *std::exchange(*held, std::nullopt));
+      }
+      request_work();
+    });
+  };
+  db_.when_confirmed((*held)->seen, release, {.timeout = query->wanted.options.timeout});
+}
+
+void LiveQueries::publish(SharedQuery& query, Run run) {
+  if (query.ended) return;
+  for (Subscriber* const subscriber : query.subscribers) {
+    if (subscriber->runs_before_attach < query.runs) queue_delivery(*subscriber, run.outcome);
+  }
+  finish_run(query, std::move(run.reads));
+}
+
+/// Runs the query once, without the lock.
+LiveQueries::Run LiveQueries::execute(SharedQuery& query) {
   const auto txn = db_.read_local();
-  if (!txn) return Outcome::of(fail(txn.error()));
+  if (!txn) return {Outcome::of(fail(txn.error()))};
   // After the member's database was replaced, it can be behind the last result for a while.
-  if (txn->index() < query.index) return nullptr;
+  if (txn->index() < query.index) return {};
   query.index = txn->index();
   const auto& [name, args, options] = query.wanted;
+  std::optional<state::ReadSet> reads;
   auto answer = db_.queries().run_in(
       *txn, {name, args, options, db_.queries().deadline_of(options), [&] { return query.ended.load(); }},
       &reads.emplace());
-  if (!answer && !is_query_error(answer.error())) reads.reset();
-  return Outcome::of(std::move(answer));
+  if (!Queries::follows_from_data(answer)) reads.reset();
+  return {Outcome::of(std::move(answer)), std::move(reads), {txn->index(), txn->digest()}};
 }
 
 /// Ends a run. The query becomes idle if its result is still valid and the feed can tell when that changes. Otherwise

@@ -14,7 +14,8 @@
 //
 // Invariants:
 // - A shared query is in exactly one state: idle, scheduled (it has a due time), or running (it waits in a run queue,
-//   or a thread executes it). So its runs never overlap.
+//   a thread executes it, or its result waits to be confirmed). So its runs never overlap.
+// - A result is delivered only once the state that it has seen is confirmed (docs/design.md, "Confirmed answers").
 // - The results of a shared query never go back to a lower log index.
 // - A subscriber gets results only from runs that began after it was attached, and it is attached only once the member
 //   is as current as its options demand.
@@ -50,6 +51,7 @@ class LiveQueries : public std::enable_shared_from_this<LiveQueries> {
   class Subscriber;
   struct SharedQuery;
   struct Outcome;
+  struct Run;
   using Clock = Queries::Clock;
   using Lock = std::unique_lock<std::mutex>;
   /// Orders calls by everything that their results may depend on, so that equal calls share one query.
@@ -74,7 +76,8 @@ class LiveQueries : public std::enable_shared_from_this<LiveQueries> {
   void on_caught_up(const std::shared_ptr<Subscriber>& subscriber, const Result<void>& current);
   void on_news(const News& news);
   void run_time_slice(RunQueue& queue);
-  std::shared_ptr<const Outcome> execute(SharedQuery& query, std::optional<state::ReadSet>& reads);
+  Run execute(SharedQuery& query);
+  void hold(const std::shared_ptr<SharedQuery>& query, Run run);
   void remove(const std::shared_ptr<Subscriber>& subscriber);
   void enqueue_due();
   void poll_schema();
@@ -83,6 +86,7 @@ class LiveQueries : public std::enable_shared_from_this<LiveQueries> {
   void run_next(RunQueue& queue, Lock& lock);
   void deliver_next(Lock& lock);
   SharedQuery& attach(Subscriber& subscriber);
+  void publish(SharedQuery& query, Run run);
   void finish_run(SharedQuery& query, std::optional<state::ReadSet> reads);
   void queue_delivery(Subscriber& subscriber, std::shared_ptr<const Outcome> outcome);
   void invalidate(SharedQuery& query);

@@ -38,7 +38,23 @@ model::Function function_of(const std::string& name, const std::optional<Command
   return model::Function::of(name, *types);
 }
 
+CallOptions call_until(Queries::Clock::time_point deadline) {
+  return {.timeout = std::chrono::ceil<std::chrono::milliseconds>(deadline - Queries::Clock::now())};
+}
+
 }  // namespace
+
+struct Queries::Started {
+  client::WantedQuery wanted;
+  detail::AnswerCompletion done;
+  detail::Abandoned abandoned;
+  Clock::time_point deadline;
+};
+
+bool Queries::follows_from_data(const Result<Answer>& result) {
+  return result || result.error() == Errc::invalid_argument || result.error() == Errc::not_found ||
+         result.error() == Errc::command_failed;
+}
 
 Queries::Queries(detail::DbImpl& db)
     : db_(db),
@@ -79,13 +95,17 @@ Result<Queries::Answer> Queries::run(std::string_view name, const std::vector<By
   return run_in(*txn, {name, args, options, deadline, {}}, nullptr);
 }
 
+Result<Queries::Answer> Queries::run_confirmed(std::string_view name, const std::vector<Bytes>& args,
+                                               const detail::Caller& caller) {
+  const detail::QueryOptions options{.consistency = Consistency::local, .caller = caller};
+  const Clock::time_point deadline = deadline_of(options);
+  DigestAt seen;
+  Result<Answer> result = run_now({name, args, options, deadline, {}}, seen);
+  if (!follows_from_data(result)) return result;
+  return db_.await_confirmed(seen, call_until(deadline)).and_then([&] { return std::move(result); });
+}
+
 void Queries::start(client::WantedQuery wanted, detail::AnswerCompletion done, detail::Abandoned abandoned) {
-  struct Started {
-    client::WantedQuery wanted;
-    detail::AnswerCompletion done;
-    detail::Abandoned abandoned;
-    Clock::time_point deadline;
-  };
   const Clock::time_point deadline = deadline_of(wanted.options);
   const auto call =
       std::make_shared<const Started>(Started{std::move(wanted), std::move(done), std::move(abandoned), deadline});
@@ -93,10 +113,26 @@ void Queries::start(client::WantedQuery wanted, detail::AnswerCompletion done, d
     if (!current) return call->done(fail(current.error()));
     submit(call->wanted.name, call->deadline, [this, call](const Error* refusal) {
       if (refusal != nullptr) return call->done(fail(*refusal));
-      call->done(
-          run_now({call->wanted.name, call->wanted.args, call->wanted.options, call->deadline, call->abandoned}));
+      DigestAt seen;
+      Result<Answer> result =
+          run_now({call->wanted.name, call->wanted.args, call->wanted.options, call->deadline, call->abandoned}, seen);
+      finish(call, std::move(result), seen);
     });
   });
+}
+
+/// A linearizable result waits until the state that it has seen is confirmed. It holds no thread and no transaction meanwhile.
+void Queries::finish(const std::shared_ptr<const Started>& call, Result<Answer> result, const DigestAt& seen) {
+  if (!is_linearizable(call->wanted.options) || !follows_from_data(result) || db_.is_confirmed(seen))
+    return call->done(std::move(result));
+  const auto held = std::make_shared<Result<Answer>>(std::move(result));
+  const auto release = [this, call, held](const Result<void>& confirmed) {
+    if (!confirmed) return call->done(fail(confirmed.error()));
+    // This is the member's loop, which must not run a completion that expects a thread of the pool.
+    submit({}, Clock::time_point::max(),
+           [call, held](const Error* refusal) { call->done(refusal == nullptr ? std::move(*held) : fail(*refusal)); });
+  };
+  db_.when_confirmed(seen, release, call_until(call->deadline));
 }
 
 void Queries::catch_up(const detail::QueryOptions& options, std::function<void(const Result<void>&)> done) {
@@ -107,10 +143,12 @@ void Queries::catch_up(const detail::QueryOptions& options, std::function<void(c
               {.timeout = options.timeout}, is_linearizable(options) ? Index() : options.at_least);
 }
 
-Result<Queries::Answer> Queries::run_now(const Call& call) {
+Result<Queries::Answer> Queries::run_now(const Call& call, DigestAt& seen) {
   if (call.abandoned && call.abandoned()) return fail(Errc::closed, "the caller has gone");
   const auto txn = db_.read_local();
-  return txn ? run_in(*txn, call, nullptr) : fail(txn.error());
+  if (!txn) return fail(txn.error());
+  seen = {txn->index(), txn->digest()};
+  return run_in(*txn, call, nullptr);
 }
 
 Result<void> Queries::admit(const ReadTxn& txn, std::string_view name, const detail::Caller& caller) const {

@@ -2,10 +2,12 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/digest_at.hpp"
 #include "client/protocol.hpp"
 #include "db/queries/offered_queries.hpp"
 #include "db/threads/job_queue.hpp"
@@ -38,6 +40,8 @@ class Queries {
 
   /// Waits until the member is as current as the options demand, and runs the query on this thread.
   Result<Answer> run(std::string_view name, const std::vector<Bytes>& args, const detail::QueryOptions& options);
+  /// See detail::query_confirmed().
+  Result<Answer> run_confirmed(std::string_view name, const std::vector<Bytes>& args, const detail::Caller& caller);
   /// Like run(), but returns at once. The query runs on a thread of the pool.
   void start(client::WantedQuery wanted, detail::AnswerCompletion done, detail::Abandoned abandoned = {});
   /// Lists the commands and queries that the caller may use.
@@ -52,13 +56,18 @@ class Queries {
   void catch_up(const detail::QueryOptions& options, std::function<void(const Result<void>&)> done);
   /// Runs the query in `txn`. Unless `reads` is nullptr, it receives the read set, even if the query fails.
   Result<Answer> run_in(const ReadTxn& txn, const Call& call, state::ReadSet* reads);
+  /// Whether the result follows from the data, unlike an error of the member. It holds until the read set changes.
+  static bool follows_from_data(const Result<Answer>& result);
   /// Calls `work` exactly once: with nullptr on a thread of the pool, or on any thread with the reason for a refusal.
   void submit(std::string_view name, Clock::time_point deadline, std::function<void(const Error* refusal)> work);
   JobQueue& pool() { return pool_; }
   OfferedQueries& offered() { return *offered_; }
 
  private:
-  Result<Answer> run_now(const Call& call);
+  struct Started;
+
+  Result<Answer> run_now(const Call& call, DigestAt& seen);
+  void finish(const std::shared_ptr<const Started>& call, Result<Answer> result, const DigestAt& seen);
   Result<Bytes> invoke(const ReadTxn& txn, const Call& call) const;
 
   detail::DbImpl& db_;
