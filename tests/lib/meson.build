@@ -10,3 +10,5 @@ test('long_reads', executable('test_long_reads', 'http/long_reads_test.cpp', dep
   suite: 'unit', timeout: 120)
 test('function_json', executable('test_function_json', 'http/function_json_test.cpp', http_api,
   dependencies: [servers_dep, json_dep, test_dep]), suite: ['unit', 'asan'])
+test('confirmed_reads', executable('test_confirmed_reads', 'confirmed_reads_test.cpp', dependencies: [flotilla_dep, boost_dep, test_dep]),
+  suite: 'unit', timeout: 120)

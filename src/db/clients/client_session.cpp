@@ -179,7 +179,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
     std::uint64_t id = 0;
     CallOptions call;
     std::shared_ptr<detail::HeldMemory> memory = {};
-    bool is_linearizable = false;
+    bool is_local = true;  ///< its answer need not be confirmed
   };
 
   void receive(const net::ReceivedFrame& frame);
@@ -433,12 +433,12 @@ void ClientSession::run_command(const Request& request, Decoder& in) {
 
 /// Runs `make` on the thread of the stream, because it may have to wait for the disk.
 void ClientSession::read(Request request, Consistency consistency, Read make) {
-  request.is_linearizable = consistency != Consistency::local;
+  request.is_local = consistency == Consistency::local;
   const auto begin = [self = shared_from_this(), request, make = std::move(make)] {
     self->reads_.emplace_back(request, make);
     self->read_on();
   };
-  if (consistency == Consistency::local) return begin();
+  if (request.is_local) return begin();
   db_.barrier(
       [self = shared_from_this(), request, begin](const Result<Index>& reached) {
         reached ? self->frames_->post(begin) : self->answer(request, fail(reached.error()));
@@ -473,7 +473,7 @@ void ClientSession::read_on() {
 
 /// The answer of a linearizable read waits until the state that it has seen is confirmed. Later reads go on meanwhile.
 void ClientSession::answer_read(const Request& request, Result<std::string> result, const DigestAt& seen) {
-  if (!request.is_linearizable || !result || db_.is_confirmed(seen)) return answer(request, result);
+  if (request.is_local || !result || db_.is_confirmed(seen)) return answer(request, result);
   const std::size_t bytes = result->size();
   const auto held = std::make_shared<const Result<std::string>>(std::move(result));
   const auto memory = std::make_shared<detail::HeldMemory>(frames_->stream());

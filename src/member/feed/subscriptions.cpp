@@ -123,8 +123,8 @@ void Subscriptions::dispatch() {
   if (!news.complete || news.databases != databases_) {
     for (const auto& subscriber : all_) subscriber->needs_view = true;
     views_due_ = true;
+    held_.reset();  // the changes after it may not be known either
   }
-  if (news.databases != databases_) held_.reset();
   check_ahead(news);
   // Copies are faster than a search for each subscriber, but their memory must not grow with the number of subscribers.
   copies_max_ = 2 * copies_wanted;
