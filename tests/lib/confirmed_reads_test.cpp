@@ -181,7 +181,7 @@ class Followers {
     const auto on_events = [&all = heard["client subscription"]](const ClientNews& news) { all.add(news.events); };
     remote_ = client.subscribe({.table = "stamps", .from = FeedPosition()}, on_events).value();
     watch_ = std::async(std::launch::async, [&server, &all = heard["http watch"]] {
-      server.listen("/tables/stamps?watch&consistency=local", "", [&all](const std::string& text) {
+      server.listen("/tables/stamps?watch&consistency=local", "Connection: close\r\n", [&all](const std::string& text) {
         all.add(text);
         return has(text, agreed);
       });
