@@ -1,4 +1,4 @@
-// The change feed reports the changes that commands make, as this member applies them. Use it for caches, watchers,
+// The change feed reports the changes that commands make, once a majority has confirmed them. Use it for caches, watchers,
 // notifications and indexes outside the database.
 //
 //   #include <future>
