@@ -268,7 +268,8 @@ std::optional<services::Backing> Tally::backing_for(NodeId receiver) const {
 }
 
 std::optional<Index> Tally::may_replace(const std::optional<services::Backing>& backing, Index last) const {
-  if (!backing || is_wrong_) return every_index;
+  // An outvoted member that knows where it was overruled must not take the data of a sender that is wrong there too.
+  if (!backing || (is_wrong_ && !overruled_at_)) return every_index;
   const auto& decision = decisions_.newest();
   // A later decision may have counted on this member not to take the data that an earlier one has chosen.
   const bool is_decided = settles(decision) && backing->decision == decision->index && last >= decision->entry &&
