@@ -37,6 +37,12 @@ World::World(std::uint64_t seed, const Settings& settings) : settings_(settings)
   for (std::size_t i = 0; i < fault_names.size(); ++i) {
     if (scheduler_.chance(share_of_faults)) faults_.push_back(static_cast<Fault>(i));
   }
+  // Few decisions can be reopened, so some runs aim at that.
+  if (scheduler_.chance(0.1)) {
+    voters_ = 3;
+    mistakes_ = {Mistake::edited_write, Mistake::clock};
+    faults_ = {Fault::lost_choice};
+  }
   mistake_rate_ = scheduler_.chance(0.3) ? 0.2 : 0.03;
   trailing_entries_ = scheduler_.chance(0.5) ? 8 : 10'000;
   if (!settings.is_weakened) return;

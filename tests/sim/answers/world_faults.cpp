@@ -114,7 +114,7 @@ void World::decided(const state::Decision& decision) {
           tell("FAULT lost_choice " + (*chosen)->machine->host());
           count("lost_choice");
           (*chosen)->machine->kill();
-          start_later(**chosen, scheduler_.between(1s, 8s));
+          start_later(**chosen, scheduler_.between(2s, 8s));
         });
 }
 
