@@ -55,6 +55,19 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} knows of damaged or differing data."
           description: "`flotilla status` says which member is wrong, and whether it can repair itself."
+      - alert: FlotillaAnswersWait
+        expr: flotilla_unconfirmed == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: No majority confirms the answers of {{ $labels.instance }}, so its calls wait.
+          description: "`flotilla status` names the cause, and says whether you must act."
+      - alert: FlotillaFaultyCommand
+        expr: max by (job) (flotilla_recent_decision) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: A command has crashed the members of {{ $labels.job }}, or has made them differ.
+          description: "`flotilla status` names the command. Correct it."
       - alert: FlotillaDiskFills
         expr: >-
           flotilla_free_disk_bytes < 512 * 1024 * 1024

@@ -145,6 +145,25 @@ std::size_t Assessment::storing() const {
   return static_cast<std::size_t>(std::ranges::count_if(health.members, stores));
 }
 
+std::size_t Assessment::confirming() const {
+  const auto confirms = [this](const MemberHealth& one) {
+    if (!one.info.voter) return false;
+    if (one.status) return (one.works || still_stores(one)) && !cannot_confirm(*one.status);
+    return leader_hears(one.info) ||
+           (follows_unseen_leader() && std::ranges::count(best.unreachable, one.info.id) == 0);
+  };
+  return static_cast<std::size_t>(std::ranges::count_if(health.members, confirms));
+}
+
+const MemberHealth* Assessment::first_unconfirmed() const {
+  const auto rank = [](const MemberHealth& one) {
+    const bool waits = one.status && one.status->unconfirmed;
+    return std::tuple(waits, waits && *one.status->unconfirmed == Errc::diverged, waits && leads(*one.status));
+  };
+  const auto found = std::ranges::max_element(health.members, {}, rank);
+  return found != health.members.end() && std::get<0>(rank(*found)) ? &*found : nullptr;
+}
+
 std::ptrdiff_t Assessment::count_voters(bool fenced) const {
   return std::ranges::count_if(health.members, [fenced](const MemberHealth& member) {
     return member.info.voter && member.status && member.status->fenced == fenced;

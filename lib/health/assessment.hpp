@@ -33,6 +33,10 @@ class Assessment {
   bool still_stores(const MemberHealth& member) const;
   /// How many voters store new commands.
   std::size_t storing() const;
+  /// How many voters can confirm answers, as far as this program can tell.
+  std::size_t confirming() const;
+  /// Returns the member whose Status::unconfirmed best explains why calls wait, or nullptr if none has one.
+  const MemberHealth* first_unconfirmed() const;
   /// Counts the voters that answer, and that are fenced or are not.
   std::ptrdiff_t count_voters(bool fenced) const;
 
@@ -52,6 +56,7 @@ class Assessment {
   std::size_t lost = 0;   ///< voters that have lost their data
   /// Whether commands succeed. It is set once the rules for outages have run.
   bool available = false;
+  bool is_unconfirmed = false;  ///< the outage that was found is that too few voters confirm answers
 
  private:
   void add(const MemberInfo& info);

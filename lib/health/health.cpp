@@ -180,6 +180,17 @@ Finding commands_hang_everywhere(const Assessment& facts) {
   return std::nullopt;
 }
 
+Finding too_few_confirm(const Assessment& facts) {
+  const MemberHealth* const waiting = facts.first_unconfirmed();
+  if ((waiting == nullptr && !facts.best.confirms_answers) || facts.confirming() >= facts.health.needed)
+    return std::nullopt;
+  const std::string what = fmt::format("Calls wait until {} of the {} voters have computed the same writes.",
+                                       facts.health.needed, facts.health.voters);
+  if (waiting == nullptr) return Problem{what, "Start or repair the voters that are named below."};
+  return Problem{fmt::format("{} {} reports: {}", what, waiting->info.address, sentence(*waiting->status->unconfirmed)),
+                 {}};
+}
+
 Finding leader_is_out_of_reach(const Assessment& facts) {
   const auto forwards = [](const MemberHealth& one) {
     return one.status && one.status->leader && !one.status->cannot_forward;
@@ -192,18 +203,20 @@ Finding leader_is_out_of_reach(const Assessment& facts) {
 
 /// Why commands fail or wait. Only the first one that applies is reported.
 constexpr ClusterRule outage_rules[] = {
-    leader_sees_second_cluster, leader_refuses,         no_usable_data,
-    leader_is_fenced,           too_few_store,          no_majority,
-    too_few_future_voters,      no_member_leads,        leader_is_unproven,
-    commands_hang_everywhere,   leader_is_out_of_reach,
+    leader_sees_second_cluster, leader_refuses,  no_usable_data,
+    leader_is_fenced,           too_few_store,   no_majority,
+    too_few_future_voters,      no_member_leads, leader_is_unproven,
+    commands_hang_everywhere,   too_few_confirm, leader_is_out_of_reach,
 };
 
+/// Members that hold their answers report a dispute in Status::unconfirmed instead.
 Finding data_is_disputed(const Assessment& facts) {
-  if (facts.available && std::ranges::any_of(facts.health.members, reports_dispute)) {
+  if (facts.available && !facts.best.confirms_answers && std::ranges::any_of(facts.health.members, reports_dispute)) {
     return Problem{
         "The members have different data, and no majority can decide which is right.",
         "Before you start, restart or empty any member, make the right one the leader with `flotilla transfer`. A "
-        "member that needs a snapshot gets the leader's data, and then helps to outvote the others."};
+        "member that needs a snapshot gets the leader's data, and then helps to outvote the others. If all members "
+        "run release 1.3, `flotilla decide MEMBER` is enough."};
   }
   return std::nullopt;
 }
@@ -223,9 +236,12 @@ constexpr ClusterRule cluster_warning_rules[] = {
     only_leader_has_room,
 };
 
-Finding find_outage(const Assessment& facts) {
+Finding find_outage(Assessment& facts) {
   for (const ClusterRule rule : outage_rules) {
-    if (Finding found = rule(facts)) return found;
+    Finding found = rule(facts);
+    if (!found) continue;
+    facts.is_unconfirmed = rule == too_few_confirm;
+    return found;
   }
   return std::nullopt;
 }
@@ -240,6 +256,13 @@ Problem fragmented_file(const Address& address, const Status& status) {
                         address)};
 }
 
+/// The cluster has gone on, so this is only a note.
+Finding newest_decision(const Assessment& facts) {
+  if (facts.best.decision.empty()) return std::nullopt;
+  return Problem{fmt::format("The cluster has logged a decision: {}", sentence(facts.best.decision)),
+                 "Correct the command, or this will happen again."};
+}
+
 Health assess_cluster(const std::vector<MemberAnswer>& answers, const Status& best) {
   Assessment facts(answers, best);
   Finding outage = find_outage(facts);
@@ -252,9 +275,11 @@ Health assess_cluster(const std::vector<MemberAnswer>& answers, const Status& be
   add(std::move(outage));
   for (const ClusterRule rule : cluster_warning_rules) add(rule(facts));
   add_member_problems(facts, problems);
+  Finding decision = newest_decision(facts);
   Health health = std::move(facts.health);
   health.steps = best.steps;
   health.notes = judge_steps(best.steps, problems);
+  if (decision) health.notes.push_back(std::move(*decision));
   judge_indexes(health.members, problems);
   judge_commands(health.members, problems, health.notes);
   judge_journals(health.members, problems, health.notes);

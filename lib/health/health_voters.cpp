@@ -25,7 +25,8 @@ std::size_t failures_tolerated(const std::vector<MemberHealth>& members) {
   const std::ptrdiff_t needed =
       std::ranges::count_if(members, [](const MemberHealth& one) { return one.info.voter; }) / 2 + 1;
   const auto is_spare = [&members](const MemberHealth& one) {
-    return one.info.voter && one.works && (!one.status || symptoms::unfinished_work(one, members).empty());
+    if (!one.info.voter || !one.works) return false;
+    return !one.status || (!symptoms::cannot_confirm(*one.status) && symptoms::unfinished_work(one, members).empty());
   };
   // One voter with room must be left.
   std::ptrdiff_t failures =
@@ -94,6 +95,7 @@ std::string_view role_of(const MemberHealth& member) noexcept {
   if (symptoms::has_hanging_disk(*member.status)) return "disk hangs";
   if (!member.works) return member.snapshot_failure.empty() ? "cut off" : "needs data";
   if (member.status->fenced) return "needs data";
+  if (member.status->abstains) return "abstains";
   if (member.info.joining) return "joining";
   if (!member.info.voter) return "learner";
   const Role role = member.status->role;

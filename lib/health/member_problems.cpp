@@ -173,8 +173,8 @@ Finding command_hangs(const Assessment&, const MemberHealth& member, const Statu
   if (has_hanging_command(status)) {
     return Problem{fmt::format("Running commands have held up {} for {} s, and all later ones wait.",
                                member.info.address, status.command_running / seconds(1)),
-                   "Its log names any slow ones. A restart runs them again. If one never ends, see \"A command "
-                   "crashes every member\" in docs/troubleshooting.md."};
+                   "Its log names any slow ones. If one never ends, run the `flotilla skip` that the log shows. See "
+                   "\"A command crashes every member\" in docs/troubleshooting.md."};
   }
   return std::nullopt;
 }
@@ -316,8 +316,17 @@ Finding timer_is_overdue(const Assessment& facts, const MemberHealth&, const Sta
   return std::nullopt;
 }
 
+Finding holds_answers(const Assessment& facts, const MemberHealth& member, const Status& status) {
+  if (!status.unconfirmed) return std::nullopt;
+  // In an outage, all members usually have the same cause, which the first problem names.
+  const MemberHealth* const first = facts.first_unconfirmed();
+  if (facts.is_unconfirmed && first->status->unconfirmed->message() == status.unconfirmed->message())
+    return std::nullopt;
+  return Problem{fmt::format("{} confirms no answers: {}", member.info.address, sentence(*status.unconfirmed)), {}};
+}
+
 Finding has_diverged(const Assessment&, const MemberHealth& member, const Status& status) {
-  if (status.diverged) {
+  if (status.diverged && !(status.unconfirmed && reports_dispute(member))) {
     const std::string_view what = *status.diverged == Errc::damaged           ? "reports damaged data"
                                   : *status.diverged == Errc::unknown_command ? "has fallen behind"
                                   : status.fenced                             ? "reports different data"
@@ -346,7 +355,7 @@ Finding catches_up(const Assessment&, const MemberHealth& member, const Status&)
 
 /// Reports what no other rule describes.
 Finding is_not_ready(const Assessment& facts, const MemberHealth& member, const Status& status) {
-  const bool is_described = status.fenced || status.cannot_forward || status.second_cluster ||
+  const bool is_described = status.fenced || status.unconfirmed || status.cannot_forward || status.second_cluster ||
                             status.unwritten != Unwritten::nothing || catches_up(facts, member, status) ||
                             finds_no_leader(facts, member, status);
   const std::string work = unfinished_work(member, facts.health.members);
@@ -429,10 +438,10 @@ Finding time_is_ahead(const Assessment&, const MemberHealth&, const Status& stat
 
 /// All that apply are reported, in this order.
 constexpr Rule<MemberHealth> member_warning_rules[] = {
-    sees_second_cluster, cannot_forward,      finds_no_leader,     refuses_commands,  is_called_by_another_cluster,
-    has_broken_links,    has_bad_credentials, certificate_expires, timer_is_overdue,  has_diverged,
-    catches_up,          is_not_ready,        is_unfit_to_lead,    cannot_checkpoint, disk_fills,
-    clock_differs,       time_is_ahead,       has_damaged_log,
+    sees_second_cluster, cannot_forward,      finds_no_leader,     refuses_commands, is_called_by_another_cluster,
+    has_broken_links,    has_bad_credentials, certificate_expires, timer_is_overdue, holds_answers,
+    has_diverged,        catches_up,          is_not_ready,        is_unfit_to_lead, cannot_checkpoint,
+    disk_fills,          clock_differs,       time_is_ahead,       has_damaged_log,
 };
 
 // --- An address that the configuration lacks

@@ -84,6 +84,12 @@ inline bool has_hanging_command(const Status& status) {
   return status.command_running >= std::chrono::seconds(10);
 }
 
+/// Whether the member computes nothing that could make a majority for an answer.
+inline bool cannot_confirm(const Status& status) {
+  return status.fenced || status.abstains || status.unconfirmed || status.unwritten == Unwritten::database ||
+         has_hanging_command(status);
+}
+
 /// Says what this member must finish before it can stand in for another voter; empty if nothing. Members of 1.0 have no
 /// Status::not_ready, so this also uses what their leader knows. Requires: the member has answered.
 inline std::string unfinished_work(const MemberHealth& member, const std::vector<MemberHealth>& members) {

@@ -1,4 +1,5 @@
 test('lib', executable('test_lib', 'health/health_test.cpp', 'health/health_disks_test.cpp', 'health/health_readiness_test.cpp',
+  'health/health_answers_test.cpp',
   'standard/standard_test.cpp', 'standard/standard_db_test.cpp',
   dependencies: [flotilla_dep, state_dep, flotilla_testing_dep, test_dep]), suite: 'unit')
 # Not in the suite `threads`: the thread sanitizer does not follow the fences with which Asio passes a coroutine on.

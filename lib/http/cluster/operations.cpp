@@ -71,6 +71,16 @@ std::string prometheus(const Status& status, const Metrics& metrics) {
   out.gauge("flotilla_refusing", "Whether this member refuses new commands.", status.refusing.has_value());
   out.gauge("flotilla_diverged", "Whether this member knows of damaged or differing data.",
             status.diverged.has_value());
+  out.gauge("flotilla_confirms_answers", "Whether answers wait until a majority has computed the same writes.",
+            status.confirms_answers);
+  out.gauge("flotilla_confirmed_index", "Newest log entry for which a majority has computed the same writes.",
+            status.confirmed_index.value);
+  out.gauge("flotilla_unconfirmed", "Whether answers are held up because no majority confirms them.",
+            status.unconfirmed.has_value());
+  out.gauge("flotilla_abstains", "Whether a command has crashed this member, or its data was overruled.",
+            status.abstains);
+  out.gauge("flotilla_recent_decision", "Whether a command has lately crashed the members, or made them differ.",
+            !status.decision.empty());
   out.gauge("flotilla_credentials_at_risk", "Whether a certificate expires soon, or a changed file cannot be used.",
             status.bad_credentials || !status.expiring_certificate.empty());
   out.gauge("flotilla_timers_overdue_seconds", "On the leader, for how long the oldest timer has been due.",

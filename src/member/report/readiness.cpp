@@ -55,6 +55,9 @@ void Readiness::tick() {
 
 std::string Readiness::why_not(const Status& status) const {
   if (status.fenced) return status.diverged->message();
+  if (status.abstains)
+    return status.unconfirmed ? status.unconfirmed->message()
+                              : "this member waits until the cluster has settled an entry";
   if (status.second_cluster) return status.second_cluster->message();
   if (status.cannot_forward) return status.cannot_forward->message();
   // Such a member applies nothing, so its calls and linearizable reads time out.
