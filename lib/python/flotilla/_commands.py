@@ -70,6 +70,9 @@ class Commands:
         _signatures.warn_of_ignored_annotations(function, kind)
         return None
 
+    def _functions(self):
+        return [function for function, *_ in self._added]
+
     def _register(self, options, contexts):
         """Returns the signatures of the commands and those of the queries, by name."""
         by_version = sorted(self._added, key=lambda added: added[3])

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from concurrent.futures import Future
 from ctypes import c_char_p, c_uint32
 
-from . import _c, _exit, _feed, _queries
+from . import _build, _c, _exit, _feed, _queries
 from ._c import Error, library
 from ._commands import Commands, threads_in_commands
 from ._signatures import UNTYPED
@@ -69,6 +69,9 @@ class DB(_c.Uncopyable):
     def _open(self, values, commands):
         options = _c.output(_c.Handle, library.flotilla_options_new)
         try:
+            # A library before 1.3 refuses this option, and has no use for it.
+            build = _build.build_id(commands._functions(), library.flotilla_version().decode())
+            library.flotilla_options_set(options, b"build_id", build.encode())
             for name, value in values.items():
                 _c.check(library.flotilla_options_set(options, _c.text(name), _c.text(_option_text(name, value))))
             self._command_signatures, self._query_signatures = commands._register(options, self._contexts)
