@@ -49,8 +49,8 @@ declare -A below=(
   [src/state/compatibility]='values rows txn schema' [src/state/tables]='values access runs txn schema compatibility'
   [src/state/migration]='values access lmdb runs txn schema compatibility tables'
   [src/net/wire]='' [src/net/tcp]=wire [src/net/tls]=wire [src/net/links]='wire tls' [src/net/port]='wire tcp tls links'
-  [src/cli/common]='' [src/cli/serve]=common [src/cli/online]=common [src/cli/import]=common [src/cli/offline]=common
-  [src/cli/rows]=common
+  [src/cli/common]='' [src/cli/serve]=common [src/cli/online]=common [src/cli/import]=common
+  [src/cli/offline]='common online' [src/cli/rows]=common
   [src/db/threads]='' [src/db/open]='' [src/db/tokens]='' [src/db/queries]='top threads tokens'
   [src/db/consumers]='top threads open tokens' [src/db/clients]='top threads tokens queries'
   [lib/http/request]='' [lib/http/exchange]=request [lib/http/openapi]='request exchange' [lib/http/tables]='request exchange'

@@ -611,6 +611,14 @@ Result<Bytes> client::ask_about_consumer(Client& client, Bytes request, std::chr
                             std::min(impl->options().timeout, no_deadline) + std::min(wait, no_deadline));
 }
 
+Result<void> client::decide(Client& client, NodeId member) {
+  return change(detail::ClientAccess::impl_of(client), services::Change::decide(member), CallOptions());
+}
+
+Result<void> client::skip(Client& client, const state::EntryId& entry) {
+  return change(detail::ClientAccess::impl_of(client), services::Change::skip(entry), CallOptions());
+}
+
 Result<void> client::stream_backup(Client& client, std::function<Result<void>(std::string_view)> take,
                                    std::function<void(std::uint64_t, std::uint64_t)> progress,
                                    Consistency consistency) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "flotilla/client.hpp"
+#include "state/values/skipped.hpp"
 
 namespace flotilla::client {
 
@@ -18,6 +19,10 @@ Result<std::vector<std::string>> tables_with_duplicates(Client& client);
 /// These send an encoded detail::ConsumerRequest. The member may take `wait` longer than ClientOptions::timeout.
 void ask_about_consumer(Client& client, Bytes request, std::chrono::milliseconds wait, Completion done);
 Result<Bytes> ask_about_consumer(Client& client, Bytes request, std::chrono::milliseconds wait);
+
+/// These ask the leader to log a decision; see services::Change.
+Result<void> decide(Client& client, NodeId member);
+Result<void> skip(Client& client, const state::EntryId& entry);
 
 /// Like Client::backup(), but passes the bytes to `take`, in order.
 Result<void> stream_backup(Client& client, std::function<Result<void>(std::string_view)> take,

@@ -1,14 +1,17 @@
 // The program `flotilla` with commands that end a member or hold it up forever. Each first writes its argument to the
-// table "t". With REPAIRED in the environment, that is all they do.
+// table "t". With REPAIRED in the environment, that is all they do. `./dev upgrade` also compiles this against
+// release 1.2.
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <chrono>
 #include <csignal>
 #include <cstdlib>
+#include <string>
 
-#include "flotilla/command_line.hpp"
 #include "flotilla/redis.hpp"
+#include "flotilla/replay.hpp"
 #include "flotilla/standard.hpp"
 
 using namespace flotilla;
@@ -45,6 +48,15 @@ int main(int count, char** words) {
   commands.add("crash_twice_by_timer", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
     txn.schedule(txn.time(), "crash", {"first"});
     return txn.schedule(txn.time(), "crash", {"second"});
+  });
+  commands.add("crash_by_timer", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    txn.schedule(txn.time(), "crash", {Bytes(args[0])});
+    return txn.schedule(txn.time() + std::chrono::milliseconds(1), "put", {"t", "after the timer", "yes"});
+  });
+  // This one makes the members differ instead.
+  commands.add("read_clock", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    const Bytes now = std::to_string(std::chrono::system_clock::now().time_since_epoch().count());
+    return txn.table("t").put(args[0], now).map([&] { return now; });
   });
   // These two are harmless.
   commands.add("remind_in_an_hour", [](WriteTxn& txn, const Args&) -> Result<Bytes> {

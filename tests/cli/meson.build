@@ -17,6 +17,8 @@ test('cli_lmdb', find_program('lmdb_test.py'), args: flotilla_program, depends: 
 fatal_commands = executable('fatal_commands', 'fatal_commands.cpp', link_with: cli_lib, include_directories: lib_include,
   dependencies: db_dep)
 test('cli_skip', find_program('skip_test.py'), args: fatal_commands, suite: 'process', timeout: 180, priority: 2)
+test('cli_decisions', find_program('decisions_test.py'), args: fatal_commands, env: {'PYTHONDONTWRITEBYTECODE': '1'},
+  suite: 'process', timeout: 180, priority: 2)
 test('cli_waiting', find_program('waiting_test.py'), args: fatal_commands, suite: 'process', timeout: 180, priority: 2)
 declared_tables = executable('declared_tables', 'declared_tables.cpp', link_with: cli_lib, include_directories: lib_include,
   dependencies: db_dep)

@@ -1,80 +1,42 @@
 #!/usr/bin/env python3
-"""A way past a command that kills every member. The first argument is the program of fatal_commands.cpp."""
-import json
+"""Skips an entry in the directories of stopped members. The first argument is the program of fatal_commands.cpp."""
 import os
 import re
 import signal
-import subprocess
 import sys
 import unittest
 
-from program_case import Member, Program, ProgramCase, wait_until
-
-ID = r'\d+-[0-9a-f]{12}'
-
-
-def output_of_this_run(member):
-    return member.log.read_bytes()[member.log_begin:].decode()
+from fatal_case import ID, FatalCase, output_of_this_run
+from program_case import Member, Program, wait_until
 
 
-class Skip(ProgramCase):
-    def cluster(self, first_program=None):
-        first = self.enterContext(Member(first_program or self.program, self.files / 'first'))
-        first.wait()
-        members = [first, *(self.member(name, '--join', first.address) for name in ('second', 'third'))]
-        self.wait_for_voters(first, 3)
-        self.write(first, 'before')
-        return members
+class Skip(FatalCase):
+    def crash_once(self, members, command):
+        """Kills all members after the first crash, because they would give up the entry by themselves after a second one.
 
-    def call_beside(self, member, *words):
-        """The caller waits and retries, so it may put further copies of its request into the log."""
-        caller = subprocess.Popen([self.program.path, 'call', '-c', member.address, *words],
-                                  env=self.program.environment, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        self.addCleanup(caller.wait)
-        self.addCleanup(caller.kill)
-
-    def doctor(self, member):
-        return json.loads(self.program.attempt('doctor', '--json', member.directory).stdout)
-
-    def supervise(self, members, command):
-        """Restarts members until a majority has called a command fatal, and has died in it once more.
-
-        The others may never learn that its entry is committed. Returns the id of that entry, and that majority.
+        Returns the id of that entry, and the members that it has crashed.
         """
-        named = {}
-
-        def most_have_named_it():
+        def some_have_crashed():
             for member in members:
-                if member.process.poll() is None:
-                    continue
-                self.assertEqual(member.process.returncode, -signal.SIGSEGV)
-                if found := re.search(f'have ended during the command {command} of entry .* skip ({ID}) ',
-                                      output_of_this_run(member)):
-                    named[member] = found[1]
-                else:
-                    member.start(self.program)
-            return 2 * len(named) > len(members)
+                if member.process.poll() is not None and member not in crashed:
+                    self.assertEqual(member.process.returncode, -signal.SIGSEGV)
+                    crashed.append(member)
+            return crashed
 
-        wait_until('a majority names the entry', most_have_named_it)
+        crashed = []
+        wait_until('a member crashes', some_have_crashed)
         for member in members:
             member.kill()
-        entry, = set(named.values())
-        return entry, list(named)
+        unfinished = [self.doctor(member)['unfinished'] for member in crashed]
+        self.assertEqual({one['command'] for one in unfinished}, {command})
+        entry, = {one['entry'] for one in unfinished}
+        return entry, crashed
 
     def start(self, members):
         for member in members:
             member.start(self.program)
         for member in members:
             member.wait()
-
-    def check_whole(self, members, *skipped_keys):
-        self.write(members[-1], f'after{len(self.keys)}')
-        for member in members:
-            for key in self.keys:
-                self.assertEqual(member.http('GET', f'/tables/t/{key}')[:2], (200, f'value of {key}'))
-            for key in skipped_keys:
-                self.assertEqual(member.http('GET', f'/tables/t/{key}')[0], 404)
-        members[0].run('compare')
 
     @staticmethod
     def identity(members):
@@ -85,14 +47,12 @@ class Skip(ProgramCase):
         identity = self.identity(members)
         members[0].run('backup', self.files / 'backup')
         self.call_beside(members[0], '--request-id', 'order', 'crash', 'fatal')
-        entry, crashed = self.supervise(members, 'crash')
+        entry, crashed = self.crash_once(members, 'crash')
         index = entry.split('-')[0]
         directories = [member.directory for member in members]
         for member in crashed:
-            examined = self.program.attempt('doctor', member.directory)
-            self.assertEqual(examined.returncode, 1)
-            self.assertRegex(examined.stdout, f'PROBLEM .* the command crash of entry {index}, .* skip {entry} ')
-            self.assertFalse(self.doctor(member)['sound'])
+            self.assertRegex(self.program.run('doctor', member.directory),
+                             f'WARNING .* the command crash of entry {index}.* skip {entry} ')
 
         self.assertIn(f'its id: {entry}', self.refusal('skip', '--yes', index, *directories))
         self.assertIn('typo', self.refusal('skip', '--yes', '1' + entry, *directories))
@@ -107,7 +67,7 @@ class Skip(ProgramCase):
             self.start(members)
             self.check_whole(members, 'fatal')
             for member in members:
-                self.assertIn(f'entry {index} had no effect: an operator has skipped it',
+                self.assertIn(f'entry {index} had no effect: it was skipped',
                               self.refusal('call', '-c', member.address, '--request-id', 'order', 'crash', 'fatal'))
                 self.assertNotIn('ended during the command crash', output_of_this_run(member))
             self.assertEqual(self.identity(members), identity)
@@ -123,7 +83,7 @@ class Skip(ProgramCase):
         self.call_beside(members[0], '--request-id', 'order', 'hang', 'fatal')
         for member in members:
             entry = wait_until('the member names the command', lambda: re.search(
-                f'the command hang of entry .* has been running .* skip ({ID}) ', output_of_this_run(member)))[1]
+                f'the command hang of entry .* has been running .* skip ({ID})`', output_of_this_run(member)))[1]
             self.assertEqual(self.doctor(member)['unfinished'],
                              {'entry': entry, 'index': int(entry.split('-')[0]), 'command': 'hang', 'ended_runs': 0})
         self.assertIn('kill -9', self.refusal('skip', '--yes', entry, members[0].directory))
@@ -151,7 +111,7 @@ class Skip(ProgramCase):
         self.call_beside(member, '--request-id', 'timers', 'crash_twice_by_timer')
         entries = set()
         for _ in range(2):
-            entry, _ = self.supervise([member], 'crash')
+            entry, _ = self.crash_once([member], 'crash')
             entries.add(entry)
             self.program.run('skip', '--yes', entry, member.directory)
             member.start(self.program)
@@ -161,10 +121,12 @@ class Skip(ProgramCase):
 
     def test_a_member_that_has_applied_the_entry_is_noticed(self):
         repaired = Program(self.program.path, {'REPAIRED': '1'})
-        survivor, *others = members = self.cluster(repaired)
-        survivor.run('call', 'crash', 'fatal')
+        survivor, *others = members = self.cluster(first_program=repaired)
+        self.call_beside(survivor, 'crash', 'fatal')
         for member in others:
             wait_until('it crashes', lambda: member.process.poll() is not None)
+        wait_until('it has applied the entry', lambda: self.program.attempt(
+            'get', '-c', survivor.address, '--local', 't', 'fatal').returncode == 0)
         survivor.kill()
         entry = self.doctor(others[0])['unfinished']['entry']
         directories = [member.directory for member in others]
@@ -182,6 +144,25 @@ class Skip(ProgramCase):
         self.assertTrue((survivor.directory / 'quarantine').exists())
         survivor.wait()
         self.check_whole(members, 'fatal')
+
+    def test_doctor_counts_the_crashes(self):
+        member = self.member('alone')
+        caller = self.call_beside(member, 'crash', 'fatal')
+        entry, _ = self.crash_once([member], 'crash')
+        caller.kill()
+        member.start(self.program)
+        self.assertEqual(self.crash_once([member], 'crash')[0], entry)
+        examined = self.program.attempt('doctor', member.directory)
+        self.assertEqual(examined.returncode, 1)
+        self.assertRegex(examined.stdout, f'PROBLEM .*2 runs .* the command crash .* skip {entry} ')
+        self.assertFalse(self.doctor(member)['sound'])
+
+    def test_directories_need_no_connection_or_token(self):
+        member = self.member('alone')
+        member.close()
+        program = Program(self.program.path, {'FLOTILLA': member.address, 'FLOTILLA_TOKEN': 'malformed'})
+        program.run('skip', '--yes', '4711-9f3a01c26b7c', member.directory)
+        self.assertTrue((member.directory / 'skipped').exists())
 
     @unittest.skipUnless(os.geteuid() == 0, 'only root can write to the directory of another user')
     def test_root_gives_the_file_to_the_owner_of_the_directory(self):

@@ -7,7 +7,9 @@
 #include <fmt/format.h>
 
 #include "base/printable.hpp"
+#include "cli/common/connection.hpp"
 #include "cli/common/verb.hpp"
+#include "cli/online/decisions.hpp"
 #include "datadir/skip.hpp"
 #include "repair/stopped_member.hpp"
 
@@ -18,20 +20,24 @@ constexpr auto skip_details =
     R"(The command of that entry then fails without running, and its caller gets the error command_failed. All other
 entries keep their place, and the cluster keeps its id and its members.
 
-Stop all members, and run this with the same ENTRY for the directory of each one, including learners. Then start them.
-A start and `flotilla doctor` print the id of an entry in which a member has crashed or was killed:
-  flotilla skip 4711-9f3a01c26b7c DIR
+A member logs the id of an entry that has run for 10 seconds, or in which it has crashed. `flotilla doctor` prints it too.
 
-If ENTRY is only an index, this prints the id and the command of that entry, and changes nothing.
+Without DIR, this asks the running cluster, whose members all need release 1.3. Members that are inside the command end
+their process with status 75, and must be started again. This waits for a minute until the cluster is past the entry:
+  flotilla skip 4711-9f3a01c26b7c
 
-It refuses if one of the members has already applied the entry, and then changes no directory. It records the entry in
-the file DIR/skipped. As long as no member was started, removing the line there takes it back.
+With DIR, it changes stopped members, and connects to none. Stop all members, and run this with the same ENTRY for the
+directory of each one, including learners. Then start them. It refuses if one of the members has already applied the
+entry, and then changes no directory. It records the entry in the file DIR/skipped. As long as no member was started,
+removing the line there takes it back. If ENTRY is only an index, this prints the id and the command of that entry, and
+changes nothing.
 
-Exit status: 0 recorded; 1 refused, and the output says why; 64 wrong usage.)";
+Exit status: 0 done; 1 refused or not finished, and the output says why; 64 wrong usage.)";
 
 struct SkipArguments {
   std::string entry;
   std::vector<std::string> directories;
+  ConnectionWords cluster;  ///< only used without directories
   bool yes = false;
 };
 
@@ -67,6 +73,7 @@ std::string what_is_skipped(repair::StoppedMember& member, const state::EntryId&
 }
 
 int run_skip(const SkipArguments& args) {
+  if (args.directories.empty()) return skip_in_cluster(args.cluster, args.entry, args.yes);
   std::vector<repair::StoppedMember> members;
   for (const std::string& directory : args.directories) {
     const auto is_same = [&](const repair::StoppedMember& one) {
@@ -105,8 +112,9 @@ void add_skip(Program& program) {
   auto [subcommand, args] = program.add<SkipArguments>(
       "skip", "make an entry fail whose command crashes or never returns", skip_details, run_skip);
   subcommand.add_option("ENTRY", args.entry, "the id of the entry")->required();
-  subcommand.add_option("DIR", args.directories, "the data directories of the members on this machine")->required();
+  subcommand.add_option("DIR", args.directories, "the data directories of the stopped members on this machine");
   subcommand.add_flag("--yes", args.yes, "do not ask");
+  add_connection(subcommand, args.cluster);
 }
 
 }  // namespace flotilla::cli

@@ -208,8 +208,8 @@ int run_compare(const CompareWords& words) {
       print(stdout,
             "If a majority agrees, stop the member that differs, move its data directory away, and start it again.\n"
             "It then receives the data of the others. Until then, it may give wrong answers.\n"
-            "If no majority agrees, decide which member is right, make it the leader, and rebuild the others one at\n"
-            "a time. First read \"Members have different data\" in docs/troubleshooting.md.\n");
+            "If no majority agrees, start no member before you have read \"Members have different data\" in\n"
+            "docs/troubleshooting.md.\n");
       return Exit::refused;
     }
     print(stdout, fmt::format("{} of {} members were compared. They have the same tables as of entry {}.\n",

@@ -52,20 +52,6 @@ std::string name_of(const MemberInfo& member) {
   return fmt::format("{} ({})", member.address, hex(member.id));
 }
 
-Result<MemberHealth> find(const Health& health, const std::string& name) {
-  std::vector<MemberHealth> found;
-  for (const MemberHealth& one : health.members) {
-    if (one.info.address == name || (name.size() >= 4 && hex(one.info.id).starts_with(name))) found.push_back(one);
-  }
-  // While a member gets its data back, its lost self has the same address.
-  const bool is_unknown = found.empty();
-  if (found.size() > 1) std::erase_if(found, [](const MemberHealth& one) { return !one.works; });
-  if (found.size() == 1) return found.front();
-  return fail(Errc::not_found, fmt::format("{} {}. `flotilla members` lists the members. Nothing was changed", name,
-                                           is_unknown ? "is not a member of this cluster"
-                                                      : "names several members, so give the id of one"));
-}
-
 /// Asks all members, and fails if no change can succeed now.
 Result<Health> ask_cluster(const ConnectionWords& words) {
   Health health = Survey(client_options(words)).ask().health;
@@ -255,14 +241,14 @@ int run_add(const MemberWords& words) {
 int run_promote(const MemberWords& words) {
   const auto health = ask_cluster(words.connection);
   if (!health) return refuse(health.error());
-  const auto member = find(*health, words.member);
+  const auto member = find_member(*health, words.member);
   return member ? make_voter(words, *health, member->info) : refuse(member.error());
 }
 
 int run_remove(const MemberWords& words) {
   const auto health = ask_cluster(words.connection);
   if (!health) return refuse(health.error());
-  const auto member = find(*health, words.member);
+  const auto member = find_member(*health, words.member);
   if (!member) return refuse(member.error());
   const MemberInfo& info = member->info;
   if (info.voter) {
@@ -308,7 +294,7 @@ int run_remove(const MemberWords& words) {
 int run_replace(const MemberWords& words) {
   const auto health = ask_cluster(words.connection);
   if (!health) return refuse(health.error());
-  const auto old = find(*health, words.member);
+  const auto old = find_member(*health, words.member);
   if (!old) return refuse(old.error());
   // While a member gets its data back, its lost self still has the vote.
   NodeId replaced = old->info.id;
@@ -368,7 +354,7 @@ int run_transfer(const MemberWords& words) {
   const bool leader_decides = sees_only_a_part(words.connection, *health);
   std::optional<NodeId> to;
   if (!words.member.empty()) {
-    const auto member = find(*health, words.member);
+    const auto member = find_member(*health, words.member);
     if (!member) return refuse(member.error());
     if (!member->works && (member->status || !leader_decides)) {
       return refuse(Error(Errc::invalid_argument,

@@ -4,6 +4,8 @@
 
 #include <fmt/format.h>
 
+#include "cli/common/report.hpp"
+
 namespace flotilla::cli {
 namespace {
 
@@ -79,6 +81,20 @@ std::string Quorum::text() const {
   if (working < needed())
     return fmt::format("{}. It needs {} of them to work, but has only {}", all, needed(), working);
   return fmt::format("{}, and {} may fail", all, may_fail() == 0 ? "none" : fmt::to_string(may_fail()));
+}
+
+Result<MemberHealth> find_member(const Health& health, const std::string& name) {
+  std::vector<MemberHealth> found;
+  for (const MemberHealth& one : health.members) {
+    if (one.info.address == name || (name.size() >= 4 && hex(one.info.id).starts_with(name))) found.push_back(one);
+  }
+  // While a member gets its data back, its lost self has the same address.
+  const bool is_unknown = found.empty();
+  if (found.size() > 1) std::erase_if(found, [](const MemberHealth& one) { return !one.works; });
+  if (found.size() == 1) return found.front();
+  return fail(Errc::not_found, fmt::format("{} {}. `flotilla members` lists the members. Nothing was changed", name,
+                                           is_unknown ? "is not a member of this cluster"
+                                                      : "names several members, so give the id of one"));
 }
 
 bool accepts_changes(const Health& health) {

@@ -43,4 +43,7 @@ Result<std::optional<NodeId>> choose_leader(const Health& health, std::optional<
 /// Fails if the new voter would make the cluster less available. It replaces `old`, if that is set.
 Result<void> check_links(const Health& health, NodeId old, const MemberInfo& successor);
 
+/// `name` is an address, or the beginning of an id.
+Result<MemberHealth> find_member(const Health& health, const std::string& name);
+
 }  // namespace flotilla::cli
