@@ -7,6 +7,7 @@
 # With several older programs, oldest first, the cluster goes through each of them.
 # A git revision is first built in build/upgrade, which takes some minutes. The test itself takes about 15 seconds.
 # With a revision of release 1.1, an application with declared tables is also compiled against both, and migrates in mixed clusters.
+# With one of release 1.2, so is a program whose commands crash or differ, and the cluster rolls back after its decisions.
 # The last line says "upgrade: ok" or "upgrade: FAILED".
 #
 #   --back   Then go back to the older program, which a patch release must allow.
@@ -29,6 +30,14 @@ upgrade_schema() {
     python3 -B tests/formats/schema_upgrade.py "$1/build/quick/accounts" build/release/tests/formats/accounts
 }
 
+# upgrade_answers TREE: runs today's fatal_commands.cpp on the release 1.2 that was built there, and on this build.
+upgrade_answers() {
+  grep -q fatal_commands.cpp "$1/meson.build" ||
+    echo "executable('fatal', '../../../tests/cli/fatal_commands.cpp', dependencies: flotilla_dep)" >>"$1/meson.build"
+  (cd "$1" && build quick fatal) && build release tests/cli/fatal_commands &&
+    python3 -B tests/formats/answers.py "$1/build/quick/fatal" build/release/tests/cli/fatal_commands
+}
+
 [ $# -gt 0 ] || die "upgrade needs an older program or a git revision" "./dev upgrade --help says more"
 install_missing "${library_packages[@]}" "${test_packages[@]}" git
 programs=() flags=()
@@ -40,6 +49,7 @@ for word in "$@"; do
     build_revision "$commit" quick || exit 1
     older=build/upgrade/$commit/build/quick/src/cli/flotilla
     [[ $("$older" --version) != 'flotilla 1.1.'* ]] || upgrade_schema "build/upgrade/$commit" || { echo "upgrade: FAILED"; exit 1; }
+    [[ $("$older" --version) != 'flotilla 1.2.'* ]] || upgrade_answers "build/upgrade/$commit" || { echo "upgrade: FAILED"; exit 1; }
   fi
   programs+=("$older")
 done

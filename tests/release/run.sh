@@ -53,7 +53,7 @@ inputs_of() {
   local -a own
   case $1 in
     records | tests | sources) echo . && return ;;  # these also read the documents
-    upgrade | upgrades) own=(tests/formats tests/redis tests/release/commits.txt tests/dev/upgrade.sh) ;;
+    upgrade | upgrades) own=(tests/formats tests/cli/fatal_commands.cpp tests/redis tests/release/commits.txt tests/dev/upgrade.sh) ;;
     tsan)
       mapfile -t own < <(git grep --untracked -l "'threads'" -- 'tests/*/meson.build' | xargs -r dirname)
       own+=(tests/support tests/sim/member tests/lib/sql tests/bench/delay_line.hpp examples/catalog)
