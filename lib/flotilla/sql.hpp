@@ -43,6 +43,15 @@ struct Rows {
   friend bool operator==(const Rows&, const Rows&) = default;
 };
 
+/// Rows with the type of each column, such as "integer", "decimal(2)" or "date". docs/sql.md lists the types.
+struct DescribedRows {
+  std::vector<std::string> columns;
+  std::vector<std::vector<Value>> rows;
+  std::optional<std::vector<std::string>> types;  ///< set if the call has asked for them
+
+  friend bool operator==(const DescribedRows&, const DescribedRows&) = default;
+};
+
 inline constexpr std::size_t statement_bytes_max = 64 << 10;
 
 /// The limits of each statement. The timeout of its query applies too.
@@ -55,6 +64,8 @@ struct Limits {
 ///
 ///   Result<sql::Rows> found = client.query(sql::statement, "SELECT * FROM users WHERE age > ?", {17});
 inline constexpr model::Query<Rows(std::string, std::vector<Value>)> statement{"__sql"};
+/// The same query, for members from 1.3 on. Pass `true` after the parameters to get the types of the columns.
+inline constexpr model::Query<DescribedRows(std::string, std::vector<Value>, bool)> described_statement{"__sql"};
 
 /// Runs a statement whose columns are not known in advance. Like select(), it may read all tables, whoever the caller is.
 /// Errors: invalid_argument, if the statement is wrong; command_failed, if it exceeds a limit or cannot read a row; model::NotReady.
@@ -63,6 +74,8 @@ inline constexpr model::Query<Rows(std::string, std::vector<Value>)> statement{"
 
 /// Returns {"columns": [...], "rows": [[...], ...]}.
 std::string to_json(const Rows& rows);
+/// Also has "types", after the columns.
+std::string described_json(const DescribedRows& rows);
 
 class Record;  // lib/sql/record.hpp
 
@@ -149,7 +162,7 @@ sql::Value sql_parameter(const T& value) {
 }
 
 /// Reads the body of POST /sql. Error: invalid_argument.
-[[nodiscard]] Result<QueryCall<sql::Rows>> sql_call_of_json(std::string_view body);
+[[nodiscard]] Result<QueryCall<sql::DescribedRows>> sql_call_of_json(std::string_view body);
 /// Returns the value that an argument of a command line stands for: a number, null, or a text with or without the quotes of JSON.
 sql::Value sql_value_of_word(std::string_view word);
 

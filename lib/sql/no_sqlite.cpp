@@ -15,7 +15,7 @@ Result<sql::Rows> sql::run(const ReadTxn&, std::string_view, const std::vector<V
   return lacks_sqlite();
 }
 
-Result<Bytes> sql::answer(const ReadTxn&, std::string_view, std::span<const Value>, const Limits&) {
+Result<Bytes> sql::answer(const ReadTxn&, std::string_view, std::span<const Value>, const Limits&, bool) {
   return lacks_sqlite();
 }
 

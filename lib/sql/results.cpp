@@ -64,8 +64,8 @@ Result<Rows> run(const ReadTxn& txn, std::string_view text, const std::vector<Va
   return execute(txn, {text, parameters, limits}, rows).map([&] { return std::move(rows.all); });
 }
 
-Result<Bytes> answer(const ReadTxn& txn, std::string_view text, std::span<const Value> parameters,
-                     const Limits& limits) {
+Result<Bytes> answer(const ReadTxn& txn, std::string_view text, std::span<const Value> parameters, const Limits& limits,
+                     bool) {
   EncodedRows rows;
   return execute(txn, {text, parameters, limits, true}, rows).map([&] { return rows.take(); });
 }

@@ -27,14 +27,16 @@ auto too_many_parameters() {
 
 std::shared_ptr<const detail::QueryDeclaration> sql_query_with(const sql::Limits& limits) {
   const auto run = [limits](const ReadTxn& txn, const Args& args) -> Result<Bytes> {
-    if (auto two = args.expect(2); !two) return fail(two.error());
+    if (auto two = args.expect(2); !two && args.size() != 3) return fail(two.error());
     if (std::size_t count = 0; ValueReader(args[1]).list(count) && count > sql_parameters_max)
       return too_many_parameters();
     std::string_view text;
     std::vector<sql::Value> parameters;
-    if (!decode_value(args[0], text) || !decode_value(args[1], parameters))
+    bool wants_types = false;
+    if (!decode_value(args[0], text) || !decode_value(args[1], parameters) ||
+        (args.size() == 3 && !decode_value(args[2], wants_types)))
       return fail(Errc::invalid_argument, "use `flotilla sql`, or sql::statement of flotilla/sql.hpp");
-    return sql::answer(txn, text, parameters, limits);
+    return sql::answer(txn, text, parameters, limits, wants_types);
   };
   return std::make_shared<const detail::QueryDeclaration>(detail::QueryDeclaration{run, {}});
 }
@@ -82,7 +84,13 @@ std::string sql::to_json(const Rows& rows) {
                      sql_json_list(rows.rows, [](const auto& row) { return sql_json_list(row, sql_json_of); }));
 }
 
-Result<detail::QueryCall<sql::Rows>> detail::sql_call_of_json(std::string_view body) {
+std::string sql::described_json(const DescribedRows& rows) {
+  return fmt::format(R"({{"columns":{},"types":{},"rows":{}}})", sql_json_list(rows.columns, encoding::json_text),
+                     sql_json_list(rows.types.value_or(std::vector<std::string>()), encoding::json_text),
+                     sql_json_list(rows.rows, [](const auto& row) { return sql_json_list(row, sql_json_of); }));
+}
+
+Result<detail::QueryCall<sql::DescribedRows>> detail::sql_call_of_json(std::string_view body) {
   const std::string form =
       R"(the body must be JSON such as {"sql": "SELECT * FROM users WHERE age > ?", "args": [17]})";
   const auto json = encoding::JsonView::parse(body);
@@ -100,7 +108,7 @@ Result<detail::QueryCall<sql::Rows>> detail::sql_call_of_json(std::string_view b
     if (parameters.size() == sql_parameters_max) return too_many_parameters();
     parameters.push_back(sql_value_of(value));
   }
-  return sql::statement(text->string(), parameters);
+  return sql::described_statement(text->string(), parameters, true);
 }
 
 sql::Value detail::sql_value_of_word(std::string_view word) {

@@ -16,6 +16,7 @@
 #include "client/errands.hpp"
 #include "client/internal_calls.hpp"
 #include "client/protocol.hpp"
+#include "client/query_parts.hpp"
 #include "client/record.hpp"
 #include "client/remote_query.hpp"
 #include "client/retries.hpp"
@@ -617,6 +618,15 @@ Result<void> client::stream_backup(Client& client, std::function<Result<void>(st
   const auto download = std::make_shared<detail::Download>(std::move(take), std::move(progress), consistency);
   auto result = download->result();
   return detail::ClientAccess::impl_of(client)->start(download).and_then([&] { return result.get(); });
+}
+
+Result<detail::AnswerOf<Bytes>> client::query_in_parts(Client& client, std::string_view name, std::vector<Bytes> args,
+                                                       const detail::QueryOptions& options,
+                                                       std::function<Result<void>(std::string_view)> take) {
+  const auto parts =
+      std::make_shared<detail::QueryParts>(WantedQuery{std::string(name), std::move(args), options}, std::move(take));
+  auto result = parts->result();
+  return decode_answer(detail::ClientAccess::impl_of(client)->start(parts).and_then([&] { return result.get(); }));
 }
 
 Result<detail::AnswerOf<Bytes>> Client::query(std::string_view name, const std::vector<Bytes>& args,

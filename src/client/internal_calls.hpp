@@ -23,4 +23,10 @@ Result<Bytes> ask_about_consumer(Client& client, Bytes request, std::chrono::mil
 Result<void> stream_backup(Client& client, std::function<Result<void>(std::string_view)> take,
                            std::function<void(std::uint64_t, std::uint64_t)> progress, Consistency consistency);
 
+/// Runs a query that sends its result in parts, and passes those to `take`, in order. They are complete only if this
+/// call succeeds. Without a timeout in `options`, the query may run for 24 days.
+Result<detail::AnswerOf<Bytes>> query_in_parts(Client& client, std::string_view name, std::vector<Bytes> args,
+                                               const detail::QueryOptions& options,
+                                               std::function<Result<void>(std::string_view)> take);
+
 }  // namespace flotilla::client

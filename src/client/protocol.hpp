@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,6 +40,7 @@ enum class Ask : std::uint8_t {
   functions = 18,
   duplicates = 19,
   events = 20,
+  query_in_parts = 21,
 };
 inline constexpr std::uint8_t answer_frame = 64;
 inline constexpr std::uint8_t news_frame = 65;
@@ -111,6 +113,8 @@ struct WantedQuery {
   std::string name;
   std::vector<Bytes> args;
   detail::QueryOptions options;
+  /// Set on the member if the client takes the result in parts. See detail::QueryScope::offer_part.
+  std::function<bool(std::string_view)> offer_part = {};
 };
 std::string encode(std::string_view name, const std::vector<Bytes>& args, const detail::QueryOptions& options);
 WantedQuery decode_query(Decoder& in);

@@ -15,6 +15,7 @@
 #include "db/queries/live_queries.hpp"
 #include "db/unsent_backup.hpp"
 #include "flotilla/client.hpp"
+#include "flotilla/detail/abandoned_calls.hpp"
 #include "flotilla/detail/confirmation.hpp"
 #include "flotilla/detail/request_memory.hpp"
 #include "state/migration/driver.hpp"
@@ -341,6 +342,17 @@ Result<void> DB::close() {
 }  // namespace flotilla
 
 namespace flotilla::detail {
+
+Result<AnswerOf<Bytes>> run_query(DB& db, std::string_view name, const std::vector<Bytes>& args,
+                                  const QueryOptions& options, const Abandoned& abandoned) {
+  return DbAccess::impl_of(db)->queries().run(name, args, options, abandoned);
+}
+
+void start_query(DB& db, std::string_view name, std::vector<Bytes> args, const QueryOptions& options,
+                 AnswerCompletion done, Abandoned abandoned) {
+  DbAccess::impl_of(db)->queries().start({std::string(name), std::move(args), options}, std::move(done),
+                                         std::move(abandoned));
+}
 
 void run_long_read(DB& db, std::function<void()> work, CompletionOf<void> done, Abandoned abandoned) {
   const auto run = [work = std::move(work), done](const db::JobLimits&, const db::Job::CopyPermit&) {

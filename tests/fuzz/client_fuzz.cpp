@@ -86,7 +86,8 @@ bool takes_long(Ask ask, Decoder in) {
   client::decode_head(in);
   if (ask == Ask::change) return services::decode_change(in.bytes()).has_value();
   if (ask == Ask::content) return in.u64() > 3;
-  if (ask == Ask::query || ask == Ask::live_query) return client::decode_query(in).options.at_least.value > 3;
+  if (ask == Ask::query || ask == Ask::live_query || ask == Ask::query_in_parts)
+    return client::decode_query(in).options.at_least.value > 3;
   return ask == Ask::compact || ask == Ask::checkpoint || ask == Ask::backup;
 }
 

@@ -109,6 +109,7 @@ std::vector<Request> all_requests(const Address& address) {
       {Ask::command, command("put", {"flotilla:consumers", "k", "v"}), {}},
       {Ask::query, client::encode("who_asks", {}, {}), {"asker", "wild"}},
       {Ask::query, client::encode("__tokens", {""}, {}), admin},
+      {Ask::query_in_parts, client::encode("who_asks", {}, {}), {"asker", "wild"}},
       {Ask::live_query, client::encode("who_asks", {}, {}), {"asker", "wild"}},
       {Ask::subscribe, client::encode(Subscribe{.table = "t"}), readers},
       {Ask::subscribe, client::encode(Subscribe{.table = "t", .topic = "u"}), {"wild"}},

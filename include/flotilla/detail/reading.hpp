@@ -45,6 +45,10 @@ struct Reading {
 
   /// Whether the query that runs in this transaction must end now. False if none runs.
   static bool is_over(const ReadTxn& txn);
+  /// Whether the caller of the query takes its result in parts.
+  static bool takes_parts(const ReadTxn& txn);
+  /// Sends a part, or returns false while the caller has no room for it. Requires: takes_parts().
+  static bool offer_part(const ReadTxn& txn, std::string_view part);
   /// Returns the permissions of the query's caller as bytes for comparing. They are empty for a caller with full access.
   static Bytes rights(const ReadTxn& txn);
   [[nodiscard]] static Result<void> may_read(const ReadTxn& txn, std::string_view table);

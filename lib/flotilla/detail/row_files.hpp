@@ -79,4 +79,20 @@ using Writer = std::function<Result<void>(std::string_view key, std::string_view
 /// Appends the header to `text`, if the format has one, and returns the function that appends the rows.
 Writer begin_writing(const Writing& how, std::string& text);
 
+/// A value of a row that belongs to no table, such as one of a SQL result.
+struct ResultCell {
+  enum class Kind : std::uint8_t {
+    null,
+    number,  ///< as JSON spells it
+    bare,    ///< a string that needs no quotes in CSV, such as a date or the digits of a decimal
+    text,
+    json
+  };
+  Kind kind = Kind::null;
+  std::string text = {};
+};
+using ResultWriter = std::function<void(std::span<const ResultCell> cells, std::string& text)>;
+/// Like begin_writing(), for rows with one cell for each of the columns. A JSON line is an object with their names.
+ResultWriter begin_writing_results(const Writing& how, const std::vector<std::string>& columns, std::string& text);
+
 }  // namespace flotilla::detail::rows

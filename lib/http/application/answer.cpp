@@ -8,6 +8,7 @@
 #include "flotilla/model/errors.hpp"
 #include "flotilla/model/sign_ins.hpp"
 #include "http/application/visit.hpp"
+#include "http/exchange/presence.hpp"
 #include "http/request/admission.hpp"
 #include "http/request/origins.hpp"
 
@@ -245,7 +246,11 @@ asio::awaitable<void> answer_visit(Exchange& exchange, Visit& visit) {
     reply = preflight_of(visit);
   } else {
     visit.exchange = &exchange;
+    // Any other handler may be between two commands, so it runs to its end.
+    std::optional<PresenceWatch> presence;
+    if (exchange.reads()) visit.abandoned = presence.emplace(exchange).abandoned();
     const Result<void> ran = co_await await_handler(visit, reply);
+    if (presence) co_await presence->finish();
     if (!ran) reply = refusal_of_visit(visit, with_outcome(visit, RouteFailure(ran.error())));
     if (ran) visit.endpoint->has_queried = visit.has_queried;
   }

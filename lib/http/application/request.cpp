@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "encoding/known_fields.hpp"
+#include "flotilla/detail/abandoned_calls.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "http/application/visit.hpp"
 #include "http/request/input.hpp"
@@ -126,7 +127,7 @@ Result<model::Answer<>> Calls::run_query(std::string_view name, const std::vecto
   if (!wanted) return fail(wanted.error());
   visit_.has_queried = true;
   if (const Result<void> current = catch_up(visit_, *wanted); !current) return fail(current.error());
-  Result<model::Answer<>> answer = visit_.db.query(name, args, options);
+  Result<model::Answer<>> answer = detail::run_query(visit_.db, name, args, options, visit_.abandoned);
   if (answer) visit_.index = answer->index;
   return answer;
 }

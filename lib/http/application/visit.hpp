@@ -41,6 +41,7 @@ struct Visit {
 
   // What the handler needs, and what it has done:
   const Exchange* exchange = nullptr;
+  std::function<bool()> abandoned = {};        ///< set if its queries end when the client has gone
   std::optional<Result<Index>> barrier = {};   ///< all queries of the request share one read barrier
   std::map<std::string, unsigned> calls = {};  ///< how often the handler has run each command
   Index index = {};                            ///< the newest entry that a query has seen

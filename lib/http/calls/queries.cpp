@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "flotilla/model/function_json.hpp"
+#include "http/exchange/presence.hpp"
 
 namespace flotilla::http {
 namespace {
@@ -25,9 +26,12 @@ Result<QueryRequest> parse_query_request(const Exchange& exchange, const model::
   return QueryRequest{&function, std::move(*args), std::move(*options), exchange.target.flag("readable")};
 }
 
-asio::awaitable<Result<model::Answer<>>> run_query(DB& db, QueryRequest& wanted) {
+asio::awaitable<Result<model::Answer<>>> run_query(DB& db, QueryRequest& wanted, const PresenceWatch& presence) {
   return detail::initiate<Result<model::Answer<>>>(
-      [&db, &wanted](auto done) { db.query(wanted.function->name, std::move(wanted.args), done, wanted.options); },
+      [&db, &wanted, &presence](auto done) {
+        detail::start_query(db, wanted.function->name, std::move(wanted.args), wanted.options, done,
+                            presence.abandoned());
+      },
       use_awaitable);
 }
 
@@ -76,7 +80,9 @@ asio::awaitable<void> answer_query_request(Exchange& exchange, Result<QueryReque
   if (!wanted) co_return co_await exchange.send(wanted.error());
   if (exchange.target.flag("watch")) co_return co_await watch_query(exchange, *wanted);
 
-  Result<model::Answer<>> answered = co_await run_query(exchange.db, *wanted);
+  PresenceWatch presence(exchange);
+  Result<model::Answer<>> answered = co_await run_query(exchange.db, *wanted, presence);
+  co_await presence.finish();
   if (!answered) co_return co_await exchange.send(answered.error());
   const Index index = answered->index;
   Result<std::string> text;

@@ -185,9 +185,13 @@ std::string Exchange::head_of(Reply& reply) const {
   return head;
 }
 
+std::string_view Exchange::take_probe() {
+  return probed_bytes == answer_begin.size() ? std::string_view() : answer_begin.substr(probed_bytes++, 1);
+}
+
 asio::awaitable<void> Exchange::probe() {
-  if (probed_bytes == answer_begin.size()) co_return;
-  const std::string_view next = answer_begin.substr(probed_bytes++, 1);
+  const std::string_view next = take_probe();
+  if (next.empty()) co_return;
   begin_write(0);
   co_await asio::async_write(client, asio::buffer(next), use_awaitable);
   end_write();

@@ -108,6 +108,8 @@ struct Exchange {
   asio::awaitable<void> end_if_refused();
   /// Sends one more of the few bytes with which every answer begins. If the client has gone, the second call throws.
   asio::awaitable<void> probe();
+  /// Returns the byte that probe() would send, and counts it as sent. The result is empty once all are used.
+  std::string_view take_probe();
 
  private:
   /// Returns the status line and the headers, without what probe() has sent.

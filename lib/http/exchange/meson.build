@@ -1,1 +1,1 @@
-http_sources += files('events.cpp', 'exchange.cpp', 'routes.cpp')
+http_sources += files('events.cpp', 'exchange.cpp', 'presence.cpp', 'routes.cpp')

@@ -11,11 +11,12 @@ from ._http import Parameters, Request
 
 
 class Rows(list[tuple[Any, ...]]):
-    """The rows of a statement as tuples, with the names of their `columns`."""
+    """The rows of a statement as tuples, with the names of their `columns`, and the `types` of those."""
 
     def __init__(self, result: Mapping[str, Any]) -> None:
         super().__init__(tuple(map(_cell, row)) for row in result["rows"])
         self.columns: list[str] = result["columns"]
+        self.types: list[str] = result.get("types", ["any"] * len(self.columns))  # members before 1.3 send none
 
 
 def sql_request(statement: str, args: Iterable[object], parameters: Parameters, seconds: float) -> Request:

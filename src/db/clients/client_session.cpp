@@ -182,7 +182,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   Result<void> permit(Ask ask);
   void serve(const Request& request, Ask ask, Decoder& in);
   void greet(const Request& request);
-  void run_query(const Request& request, Decoder& in, bool is_live);
+  void run_query(const Request& request, Decoder& in, Ask ask);
   Result<std::string> list_tables(std::optional<TableKind> only = {});
   Result<std::string> list_schema(std::string_view only);
   bool ends_with_token();
@@ -308,7 +308,8 @@ Result<std::string> ClientSession::list_schema(std::string_view only) {
   return client::encode_record(rows);
 }
 
-void ClientSession::run_query(const Request& request, Decoder& in, bool is_live) {
+void ClientSession::run_query(const Request& request, Decoder& in, Ask ask) {
+  const bool is_live = ask == Ask::live_query;
   client::WantedQuery wanted = client::decode_query(in);
   if (!in.done() || (is_live && flow_)) return frames_->close();
   wanted.options.timeout = request.call.timeout;
@@ -317,6 +318,12 @@ void ClientSession::run_query(const Request& request, Decoder& in, bool is_live)
     const auto live = std::make_shared<ClientQuery>(frames_, request.id);
     flow_ = live;
     return live->start(db_.live_queries(), std::move(wanted));
+  }
+  if (ask == Ask::query_in_parts) {
+    if (!ends_with_token()) return;
+    wanted.offer_part = [frames = frames_](std::string_view part) {
+      return frames->unsent_bytes() < page_bytes_max && (frames->send(client::data_frame, part), true);
+    };
   }
   db_.queries().start(
       std::move(wanted),
@@ -363,7 +370,8 @@ void ClientSession::serve(const Request& request, Ask ask, Decoder& in) {
       break;
     }
     case Ask::query:
-    case Ask::live_query: run_query(request, in, ask == Ask::live_query); break;
+    case Ask::query_in_parts:
+    case Ask::live_query: run_query(request, in, ask); break;
     case Ask::functions:
       answer(request, db_.queries().describe(caller_).map([&in](const model::Functions& all) {
         return client::encode_record(in.done() ? as_in_release_1_1(all) : all);

@@ -49,7 +49,8 @@ Queries::Queries(detail::DbImpl& db)
              .jobs = "queries",
              .begins_late_jobs = true}) {}
 
-void Queries::submit(std::string_view name, Clock::time_point deadline, std::function<void(const Error*)> work) {
+void Queries::submit(std::string_view name, Clock::time_point deadline, std::function<void(const Error*)> work,
+                     detail::Abandoned abandoned) {
   // Exceptions are dropped here. Otherwise the queue would call `fail`, and the call would complete a second time.
   const auto once = [work = std::move(work)](const Error* refusal) {
     static_cast<void>(net::thrown_by([&] { work(refusal); }));
@@ -59,7 +60,9 @@ void Queries::submit(std::string_view name, Clock::time_point deadline, std::fun
   constexpr std::string_view sql_too_late =
       "the statement did not begin in time. SQL gets at most half of Options::query_threads, and none was free";
   pool_.submit({.kind = name == sql_query ? Job::Kind::capped : Job::Kind::read,
-                .limits = {.deadline = deadline, .too_late = name == sql_query ? sql_too_late : too_late},
+                .limits = {.deadline = deadline,
+                           .abandoned = std::move(abandoned),
+                           .too_late = name == sql_query ? sql_too_late : too_late},
                 .run = [once](const JobLimits&, const Job::CopyPermit&) { once(nullptr); },
                 .fail = [once](const Error& why) { once(&why); }});
 }
@@ -69,14 +72,14 @@ Queries::Clock::time_point Queries::deadline_of(const detail::QueryOptions& opti
 }
 
 Result<Queries::Answer> Queries::run(std::string_view name, const std::vector<Bytes>& args,
-                                     const detail::QueryOptions& options) {
+                                     const detail::QueryOptions& options, const detail::Abandoned& abandoned) {
   const Clock::time_point deadline = deadline_of(options);
   const bool waits = is_linearizable(options) || options.at_least;
   const auto txn =
       waits ? db_.read_after(is_linearizable(options) ? Index() : options.at_least, {.timeout = options.timeout})
             : db_.read_local();
   if (!txn) return fail(txn.error());
-  return run_in(*txn, {name, args, options, deadline, {}}, nullptr);
+  return run_in(*txn, {name, args, options, deadline, abandoned}, nullptr);
 }
 
 void Queries::start(client::WantedQuery wanted, detail::AnswerCompletion done, detail::Abandoned abandoned) {
@@ -91,11 +94,12 @@ void Queries::start(client::WantedQuery wanted, detail::AnswerCompletion done, d
       std::make_shared<const Started>(Started{std::move(wanted), std::move(done), std::move(abandoned), deadline});
   catch_up(call->wanted.options, [this, call](const Result<void>& current) {
     if (!current) return call->done(fail(current.error()));
-    submit(call->wanted.name, call->deadline, [this, call](const Error* refusal) {
+    const auto work = [this, call](const Error* refusal) {
       if (refusal != nullptr) return call->done(fail(*refusal));
-      call->done(
-          run_now({call->wanted.name, call->wanted.args, call->wanted.options, call->deadline, call->abandoned}));
-    });
+      call->done(run_now({call->wanted.name, call->wanted.args, call->wanted.options, call->deadline, call->abandoned,
+                          call->wanted.offer_part}));
+    };
+    submit(call->wanted.name, call->deadline, work, call->abandoned);
   });
 }
 
@@ -132,6 +136,7 @@ Result<Queries::Answer> Queries::run_in(const ReadTxn& txn, const Call& call, st
                                             call.name == sql_query ? "statement" : "query " + printable(call.name)));
   };
   detail::QueryScope scope(txn, call.options.caller.name(), stop_reason, reads != nullptr);
+  scope.offer_part = call.offer_part;
   // The permission is checked within the scope, so the token's row joins the read set, and revoking the token
   // invalidates a live query.
   Result<Bytes> result = admit(txn, call.name, call.options.caller).and_then([&] { return invoke(txn, call); });

@@ -32,12 +32,14 @@ class Queries {
     const detail::QueryOptions& options;
     Clock::time_point deadline;
     const detail::Abandoned& abandoned;
+    std::function<bool(std::string_view)> offer_part = {};
   };
 
   explicit Queries(detail::DbImpl& db);
 
   /// Waits until the member is as current as the options demand, and runs the query on this thread.
-  Result<Answer> run(std::string_view name, const std::vector<Bytes>& args, const detail::QueryOptions& options);
+  Result<Answer> run(std::string_view name, const std::vector<Bytes>& args, const detail::QueryOptions& options,
+                     const detail::Abandoned& abandoned = {});
   /// Like run(), but returns at once. The query runs on a thread of the pool.
   void start(client::WantedQuery wanted, detail::AnswerCompletion done, detail::Abandoned abandoned = {});
   /// Lists the commands and queries that the caller may use.
@@ -53,7 +55,8 @@ class Queries {
   /// Runs the query in `txn`. Unless `reads` is nullptr, it receives the read set, even if the query fails.
   Result<Answer> run_in(const ReadTxn& txn, const Call& call, state::ReadSet* reads);
   /// Calls `work` exactly once: with nullptr on a thread of the pool, or on any thread with the reason for a refusal.
-  void submit(std::string_view name, Clock::time_point deadline, std::function<void(const Error* refusal)> work);
+  void submit(std::string_view name, Clock::time_point deadline, std::function<void(const Error* refusal)> work,
+              detail::Abandoned abandoned = {});
   JobQueue& pool() { return pool_; }
   OfferedQueries& offered() { return *offered_; }
 

@@ -19,6 +19,7 @@ inline detail::Permission permission_for(client::Ask ask) {
     case command:
     case query:
     case live_query:
+    case query_in_parts:
     case get:
     case read:
     case subscribe:

@@ -72,6 +72,14 @@ class StreamImpl final : public net::ConnectionHandler, public std::enable_share
   void end();
   /// Drops the connection, so that the other side learns of the end.
   void drop();
+  bool has_peer_finished() {
+    const std::lock_guard lock(mutex_);
+    return end_of_stream_;
+  }
+  bool is_broken() {
+    const std::lock_guard lock(mutex_);
+    return ended_badly();
+  }
   const Address& remote() const { return remote_; }
   /// Runs `task` on the thread that serves this stream, unless that thread has ended.
   void post(Task task) { gate_->post_or_drop(std::move(task)); }

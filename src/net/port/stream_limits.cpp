@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "flotilla/detail/abandoned_calls.hpp"
 #include "net/port/client_memory.hpp"
 #include "net/port/stream_impl.hpp"
 #include "net/port/stream_mux.hpp"
@@ -29,6 +30,11 @@ void limit_client_memory(StreamMux& port, std::size_t bytes_max) {
 
 void set_stranger(const Stream& stream, bool stranger) {
   stream.impl()->set_stranger(stranger);
+}
+
+PeerState state_of_peer(const Stream& stream) {
+  if (stream.impl()->is_broken()) return PeerState::gone;
+  return stream.impl()->has_peer_finished() ? PeerState::silent : PeerState::present;
 }
 
 bool pass_to_default_service(StreamMux& port, Stream& stream, std::string_view consumed) {

@@ -67,6 +67,15 @@ bool Reading::is_over(const ReadTxn& txn) {
   return query != nullptr && query->is_over();
 }
 
+bool Reading::takes_parts(const ReadTxn& txn) {
+  const QueryScope* const query = ReadTxnState::of(txn).query();
+  return query != nullptr && query->offer_part;
+}
+
+bool Reading::offer_part(const ReadTxn& txn, std::string_view part) {
+  return ReadTxnState::of(txn).query()->offer_part(part);
+}
+
 Bytes Reading::rights(const ReadTxn& txn) {
   return txn.caller().empty() ? Bytes() : encode_value(rights_of_reader(txn));
 }

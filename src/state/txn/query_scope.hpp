@@ -58,6 +58,9 @@ class QueryScope {
   /// Counts reads, and throws if the query must stop.
   void count_reads(std::size_t count);
 
+  /// Set if the caller takes the result in parts. It sends one, or returns false while the caller has no room for it.
+  std::function<bool(std::string_view)> offer_part;
+
  private:
   struct Visited {
     unsigned handle = 0;
