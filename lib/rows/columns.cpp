@@ -46,6 +46,12 @@ std::vector<Column> columns_of(const model::RecordedTable* table, const std::vec
   return columns;
 }
 
+std::vector<Column> exported_columns(const model::RecordedTable* table) {
+  std::vector<Column> columns = columns_of(table);
+  std::erase_if(columns, std::mem_fn(&Column::is_empty));
+  return columns;
+}
+
 const model::RecordedTable* find_recorded(const Reading& how, std::string_view table) {
   const auto found = std::ranges::find(how.recorded, table, &model::RecordedTable::name);
   return found == how.recorded.end() ? nullptr : &*found;
@@ -129,8 +135,8 @@ void ColumnMapping::check(bool is_header) const {
   const std::size_t numbered = how_.first_number ? 1 : 0;
   for (std::size_t at = numbered; at < columns_.size(); ++at) {
     const Column& column = columns_[at];
-    const bool may_lack =
-        table_ == nullptr ? how_.value_column.empty() : column.is_field && column.type->kind == "optional";
+    const bool may_lack = table_ == nullptr ? how_.value_column.empty()
+                                            : column.is_empty() || (column.is_field && column.type->kind == "optional");
     if (positions_[at] != absent || (may_lack && !column.is_of_key)) continue;
     const std::string& name = at < how_.key_columns.size()                    ? how_.key_columns[at]
                               : column.is_of_key || how_.value_column.empty() ? column.name
@@ -149,7 +155,8 @@ void ColumnMapping::check(bool is_header) const {
       throw InputError("two columns are called {}. Add --ignore-column {}, or rename one", shown(names_[at]), at + 1);
     if (table_ == nullptr || !how_.value_column.empty() || std::ranges::count(positions_, at) > 0) continue;
     // An extra column is skipped only if no column is missing. Otherwise it may be the missing one, misspelled.
-    if (is_header && matches() + numbered == columns_.size()) {
+    if (is_header &&
+        matches() + numbered + (columns_.back().is_empty() && positions_.back() == absent ? 1 : 0) == columns_.size()) {
       how_.remark(fmt::format("The column {} is left out, because the table has no such field.", shown(names_[at])));
       continue;
     }
@@ -195,6 +202,8 @@ Bytes ColumnMapping::encode_whole(const TypeTree& type, std::size_t first, std::
   const auto add = [&](const TypePlace& place, std::size_t at) {
     is_nothing(at) ? out.nothing() : reader.read(place, *fields_[at], cells[positions_[at]], out);
   };
+  if (columns_[first].is_empty() && positions_[first] == absent)
+    return type.kind == "named" ? out.map(0) : out.list(0), out.take();
   if (!columns_[first].is_field) return add({type}, first), out.take();
   const std::string_view kind = type.kind;
   const bool is_named = kind == "named";

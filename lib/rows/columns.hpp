@@ -18,10 +18,15 @@ struct Column {
   const TypeTree* type;
   bool is_of_key;
   bool is_field;
+
+  /// Whether it is a whole row without fields. A file needs no such column.
+  bool is_empty() const { return !is_of_key && !is_field && type->has_fields() && type->parts.empty(); }
 };
 /// `table` is nullptr for a table without a schema, and must otherwise outlive the result. If there are several
 /// `key_names`, a key without named fields is split into several columns.
 std::vector<Column> columns_of(const model::RecordedTable* table, const std::vector<std::string>& key_names = {});
+/// The columns that an export writes.
+std::vector<Column> exported_columns(const model::RecordedTable* table);
 const model::RecordedTable* find_recorded(const Reading& how, std::string_view table);
 
 /// Maps the columns of a table to the column names that a file has.

@@ -112,8 +112,9 @@ std::vector<std::string> names_in(const Cells& cells) {
 /// Whether the text begins with the header of an export in the format plain-csv.
 bool is_plain_export(std::string_view text, const Reading& how) {
   const model::RecordedTable* const table = find_recorded(how, how.table);
-  const std::string first = fmt::format(R"("{}",)", columns_of(table).front().name);
-  return encoding::take_prefix(text, first) && text.find('\n') < text.find_first_of("\"\r");
+  const std::string first = fmt::format(R"("{}")", columns_of(table).front().name);
+  return encoding::take_prefix(text, first) && (text.starts_with(',') || exported_columns(table).size() == 1) &&
+         text.find('\n') < text.find_first_of("\"\r");
 }
 
 /// Adds the options that a format stands for.
@@ -153,7 +154,8 @@ class CsvReader {
     CellReader reader(how_, ambiguities_,
                       dialect_.delimiter == ',' || dialect_.has_escapes || how_.format == Format::plain_csv);
     reader.has_export_header = dialect_.delimiter == ',' && how_.columns.empty() &&
-                               std::ranges::equal(mapping.names(), columns_of(table_), {}, {}, &Column::name);
+                               (std::ranges::equal(mapping.names(), columns_of(table_), {}, {}, &Column::name) ||
+                                std::ranges::equal(mapping.names(), exported_columns(table_), {}, {}, &Column::name));
     reader.may_be_postgres = may_have_escapes_ && ambiguities_.is_from_tool && how_.has_escapes != false;
     for (std::uint64_t count = 0; skip_comments(), next(); in_.consume(size_)) {
       if (is_skipped_record()) continue;

@@ -44,11 +44,11 @@ void append_base64(std::string_view bytes, std::string& text) {
 /// those.
 class CsvWriter {
  public:
-  explicit CsvWriter(const Writing& how)
+  CsvWriter(const Writing& how, std::vector<Column> columns)
       : how_(how),
         is_plain_(how.format == Format::plain_csv),
         style_(is_plain_ || !how.recorded ? JsonStyle::readable : how.recorded->style()),
-        columns_(columns_of(how.recorded ? &*how.recorded : nullptr)),
+        columns_(std::move(columns)),
         key_columns_(std::ranges::count(columns_, true, &Column::is_of_key)),
         tag_(how.recorded ? how.recorded->tagged({}) : "") {
     for (const Column& column : columns_) scalars_.emplace_back(*column.type);
@@ -78,6 +78,20 @@ class CsvWriter {
     return end_line(text), Result<void>();
   }
 
+  void operator()(std::span<const ResultCell> cells, std::string& text) {
+    for (const ResultCell& cell : cells) {
+      if (cell.kind == ResultCell::Kind::null) {
+        text += cells.size() == 1 && !is_plain_ ? R"("")" : how_.null;  // readers skip an empty line
+      } else if (cell.kind == ResultCell::Kind::text) {
+        cell.text.empty() ? append_quoted({}, text) : add_text(cell.text, false, text);
+      } else {
+        cell.text == how_.null ? append_quoted(cell.text, text) : append_cell(cell.text, text);
+      }
+      text += ',';
+    }
+    end_line(text);
+  }
+
  private:
   using Kind = Scalar::Kind;
 
@@ -99,6 +113,7 @@ class CsvWriter {
   bool add_row(const model::RecordedTable& table, std::string_view key, std::string_view value, std::string& text) {
     const auto key_value = table.key_type().value_of_key(key);
     if (!key_value || !add_whole(table.key_type(), 0, *key_value, text)) return false;
+    if (key_columns_ == columns_.size()) return encoding::take_prefix(value, tag_);
     if (table.has_text_rows()) return add_text(value, false, text), text += ',', true;
     return encoding::take_prefix(value, tag_) && add_whole(table.row_type(), key_columns_, value, text);
   }
@@ -197,7 +212,7 @@ class CsvWriter {
 
 Writer begin_writing(const Writing& how, std::string& text) {
   if (how.format != Format::json_lines) {
-    CsvWriter writer(how);
+    CsvWriter writer(how, exported_columns(how.recorded ? &*how.recorded : nullptr));
     writer.write_header(text);
     return writer;
   }
@@ -209,6 +224,33 @@ Writer begin_writing(const Writing& how, std::string& text) {
       out.append(begin).append(R"("key":)").append(row.key).append(R"(,"value":)").append(row.value);
       out += how.has_duplicates ? ",\"duplicates\":true}\n" : "}\n";
     });
+  };
+}
+
+ResultWriter begin_writing_results(const Writing& how, const std::vector<std::string>& columns, std::string& text) {
+  static const TypeTree bytes{.kind = "bytes"};
+  std::vector<Column> own;
+  for (std::string name : columns) {
+    if (how.format == Format::csv && needs_apostrophe(name)) name.insert(0, 1, '\'');
+    while (how.format == Format::json_lines && std::ranges::count(own, name, &Column::name) > 0) name += '_';
+    own.push_back({std::move(name), &bytes, false, true});
+  }
+  if (how.format != Format::json_lines) {
+    CsvWriter writer(how, std::move(own));
+    writer.write_header(text);
+    return writer;
+  }
+  for (Column& column : own) column.name = encoding::json_text(column.name);
+  return [own](std::span<const ResultCell> cells, std::string& out) {
+    using enum ResultCell::Kind;
+    for (std::size_t at = 0; at < cells.size(); ++at) {
+      const ResultCell& cell = cells[at];
+      out.append(at == 0 ? "{" : ",").append(own[at].name) += ':';
+      out += cell.kind == null                          ? "null"
+             : cell.kind == number || cell.kind == json ? cell.text
+                                                        : encoding::json(cell.text);
+    }
+    out += "}\n";
   };
 }
 

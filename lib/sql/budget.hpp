@@ -27,6 +27,10 @@ class Budget {
   // These throw if the statement must end.
   void check();
   void charge(std::size_t bytes);
+  /// Gives the statement its whole time again.
+  void restart_clock() {
+    if (begun_) begun_ = std::chrono::steady_clock::now();
+  }
   void release(std::size_t bytes) { bytes_left_ += static_cast<std::int64_t>(bytes); }
 
   /// Runs a callback from SQLite, and records any exception, because exceptions must not unwind through SQLite. Returns

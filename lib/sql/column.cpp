@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <limits>
 
 #include <fmt/format.h>
 
@@ -10,18 +9,15 @@
 #include "flotilla/model/uuid.hpp"
 #include "flotilla/selection.hpp"
 #include "sql/notation.hpp"
+#include "sql/number.hpp"
 #include "sql/record.hpp"
 
 namespace flotilla::sql {
 namespace {
 
-using encoding::Int128;
-
 /// SQLite's integers are signed, so a u64 of 2^63 or more becomes a text with this many digits. SQLite sorts such texts
 /// after all integers, and in numeric order.
 constexpr std::size_t u64_digits = 20;
-/// Decimals with fewer units than this have at most 15 digits, so each one has a distinct double.
-constexpr std::int64_t exact_units_end = 1'000'000'000'000'000;
 
 bool is_folded(const TypeTree& type) {
   return type.kind == "struct" && type.parts.size() == 1 && type.parts[0].field == "case_folded" &&
@@ -80,10 +76,15 @@ std::optional<Place> place_of_decimal(const Column& column, const Datum& value) 
     const auto units = detail::read_decimal(value.bytes, column.scale);
     return units ? std::optional(place_of_integer(column, *units)) : std::nullopt;
   }
-  if (const auto units = units_near(value.real, column.scale)) return place_of_integer(column, *units);
+  // This must agree with SQLite, which compares doubles. Those are in the order of their shortest texts.
   const double units = value.real * static_cast<double>(one);
-  if (std::abs(units) >= exact_units_end && std::abs(units) < 0x1p64) return std::nullopt;  // SQLite has rounded it
-  return place_of_fraction(column, units);
+  const auto digits = std::abs(units) < 0x1p64 ? Number::of_digits(value.real) : std::nullopt;
+  if (digits && std::abs(units) >= exact_units_end && !digits->is_short())
+    return std::nullopt;  // SQLite has rounded it
+  const Number exact = digits ? *digits * Number::of_integer(one) : Number::of_floating(units);
+  if (!exact.is_exact()) return place_of_fraction(column, units);
+  const bool has_rest = exact.numerator % exact.denominator != 0;
+  return place_of_integer(column, exact.truncated().numerator - (has_rest && exact.sign() < 0 ? 1 : 0), has_rest);
 }
 
 Place place_of_real(const Column& column, const Datum& value) {
@@ -164,7 +165,7 @@ std::string Column::form() const {
   if (notation) return notation->form();
   if (type.kind == "bool") return "TRUE or FALSE without quotes";
   switch (kind) {
-    case Kind::u64: return "an integer, or from 2^63 on 20 digits in quotes, such as '09223372036854775808'";
+    case Kind::u64: return large_integer_form;
     case Kind::decimal: return "a number, which needs quotes if it has more than 15 digits";
     case Kind::blob: return fmt::format("a blob of {} bytes, written as x'00ff...'", width);
     case Kind::text: return "a text. CAST(... AS TEXT) makes one";
@@ -243,19 +244,6 @@ bool Column::read_bytes(const Datum& value, std::string& bytes) const {
   if (notation) return notation->read_bytes(value.bytes, bytes);
   bytes = value.bytes;
   return kind != Kind::json || bytes.starts_with('[') || bytes.starts_with('{');
-}
-
-std::optional<std::int64_t> units_near(double number, int scale) {
-  double units = number * static_cast<double>(detail::power_of_ten(scale));
-  if (!(std::abs(units) < 9.2e18)) return std::nullopt;
-  std::int64_t step = 1;
-  while (std::abs(units) >= exact_units_end * static_cast<double>(step)) step *= 10;
-  units /= static_cast<double>(step);
-  const double whole = std::rint(units);
-  if (std::abs(units - whole) > 2 * std::numeric_limits<double>::epsilon() * std::abs(whole)) return std::nullopt;
-  const std::int64_t near = static_cast<std::int64_t>(whole) * step;
-  // With `step` above 1, neighboring decimals are as close together as a rounding error, so only an exact match counts.
-  return step == 1 || real_of_units(near, scale) == number ? std::optional(near) : std::nullopt;
 }
 
 std::optional<double> real_of_units(std::int64_t units, int scale) {

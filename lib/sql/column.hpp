@@ -79,6 +79,8 @@ struct Column {
   static bool is_one_value(const TypeTree& type);
 
   bool is_number() const { return kind <= Kind::decimal; }
+  /// NaN is NULL, too.
+  bool may_be_null() const { return is_optional || kind == Kind::real; }
   bool has_rank() const { return kind <= Kind::time; }
   /// Returns the hidden column with the stored integer, if this one shows something else.
   std::optional<Column> stored_number() const;
@@ -117,8 +119,9 @@ struct Column {
   std::shared_ptr<const Notation> notation;  ///< set if it is shown as a text, but not compared as one
 };
 
-/// Returns the units of the decimal that differs from `number` only by errors of rounding, if it has at most 15 digits.
-std::optional<std::int64_t> units_near(double number, int scale);
+inline constexpr const char* large_integer_form =
+    "an integer, or from 2^63 on 20 digits in quotes, such as '09223372036854775808'";
+
 /// Returns nullopt if the decimal has more than 15 significant digits.
 std::optional<double> real_of_units(std::int64_t units, int scale);
 

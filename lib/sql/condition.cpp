@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 #include <sqlite3.h>
 
+#include "sql/notation.hpp"
+
 namespace flotilla::sql {
 namespace {
 
@@ -53,13 +55,19 @@ Datum datum_for(const Column& column, sqlite3_value* value) {
 }
 
 bool Condition::narrow(sqlite3_value* value, ValueFilter& filter) const {
+  if (matches_null && sqlite3_value_type(value) == SQLITE_NULL) {
+    filter.admits_values = false;
+    return filter.admits_null && column->may_be_null();
+  }
+  filter.admits_null = false;
+  if (comparison == not_null || !filter.admits_values) return filter.admits_values;
   if (column->kind <= Column::Kind::u64 && sqlite3_value_type(value) == SQLITE_INTEGER) {
     const std::int64_t number = sqlite3_value_int64(value);
     if (column->holds(number))
       return narrow_ranks(comparison, {static_cast<std::uint64_t>(number) + column->zero}, filter);
   }
   const Datum given = datum_for(*column, value);
-  if (given.type == Datum::Type::null) return false;
+  if (given.type == Datum::Type::null || (column->notation && given.bytes == Notation::other_text)) return false;
   const auto mismatch = [&] {
     if (has_own_collation || given.type != Datum::Type::text) refuse_comparison(*column, given);
     return false;

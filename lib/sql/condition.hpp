@@ -28,13 +28,16 @@ struct ValueFilter {
     most = column.rank_max;
     equal.is_set = low.is_set = high.is_set = false;
     number.reset();
+    admits_null = admits_values = true;
   }
   bool admits(const Column& column, Cell& cell) const {
-    if (cell.is_null) return false;
+    if (cell.is_null || !admits_values) return cell.is_null && admits_null;
     return column.has_rank() ? cell.rank >= least && cell.rank <= most
                              : !equal.is_set || column.bytes_of(cell) == equal.bytes;
   }
 
+  bool admits_null = true;
+  bool admits_values = true;
   // For a column with a rank, the inclusive range of ranks:
   std::uint64_t least = 0;
   std::uint64_t most = 0;
@@ -46,7 +49,7 @@ struct ValueFilter {
 };
 
 struct Condition {
-  enum Operator : std::uint8_t { equal, greater, greater_equal, less, less_equal };
+  enum Operator : std::uint8_t { equal, greater, greater_equal, less, less_equal, not_null };
 
   /// Narrows `filter` by this comparison with `value`. Returns false if no value can match. Throws if the comparison
   /// can only be a mistake.
@@ -59,6 +62,7 @@ struct Condition {
   Operator comparison = equal;
   bool has_own_collation = true;  ///< otherwise, it is an `=` on the bytes of the shown text
   bool is_literal = false;
+  bool matches_null = false;  ///< it is IS rather than =
 };
 
 }  // namespace flotilla::sql

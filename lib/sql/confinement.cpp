@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 #include <sqlite3.h>
 
-#include "sql/review.hpp"
+#include "sql/functions.hpp"
 #include "sql/session.hpp"
 #include "sql/tokens.hpp"
 
@@ -28,10 +28,11 @@ constexpr std::string_view allowed_functions =
 
 constexpr int steps_between_checks = 1000;
 
-void check_action(int action, const char* first, const char* second) {
+void check_action(int action, const char* first, const char* second, bool is_rewritten) {
   constexpr std::string_view listings = "The tables flotilla_tables and flotilla_columns describe the database";
   if (action == SQLITE_FUNCTION) {
-    if (second != std::string_view(sort_key_function) && !is_among(folded_name(second), allowed_functions))
+    if (!(is_rewritten && std::string_view(second).starts_with(internal_prefix)) &&
+        !is_among(folded_name(second), allowed_functions))
       refuse(fmt::format("the function {}() is not allowed", second));
   } else if (action == SQLITE_READ) {
     const std::string table = folded_name(first);
@@ -44,8 +45,10 @@ void check_action(int action, const char* first, const char* second) {
 
 int authorize(void* given, int action, const char* first, const char* second, const char*, const char*) {
   const Session& session = *static_cast<Session*>(given);
-  return session.is_declaring || session.run->budget.guard([&] { check_action(action, first, second); }) ? SQLITE_OK
-                                                                                                         : SQLITE_DENY;
+  return session.is_declaring ||
+                 session.run->budget.guard([&] { check_action(action, first, second, session.prepared->is_rewritten); })
+             ? SQLITE_OK
+             : SQLITE_DENY;
 }
 
 int must_stop(void* session) {

@@ -8,9 +8,9 @@
 #include <sqlite3.h>
 
 #include "flotilla/detail/reading.hpp"
-#include "sql/notation.hpp"
-#include "sql/review.hpp"
+#include "sql/callbacks.hpp"
 #include "sql/tokens.hpp"
+#include "sql/typing.hpp"
 
 namespace flotilla::sql {
 namespace {
@@ -31,38 +31,15 @@ struct EngineKey {
   bool operator==(const EngineKey&) const = default;
 };
 
-bool declares_decimals(const ReadTxn& txn) {
-  const auto has_one = [](const std::string& meaning) { return meaning.find("{scale=") != std::string::npos; };
-  const auto is_in_rule = [&](const detail::RuleDeclaration& rule) {
-    return std::ranges::any_of(rule.sum_meanings, has_one);
-  };
-  return std::ranges::any_of(Reading::declared(txn), [&](const auto& named) {
-    const detail::TableDeclaration& table = *named.second;
-    return has_one(table.key_meaning) ||
-           std::ranges::any_of(table.formats, has_one, &detail::FormatDeclaration::row_meaning) ||
-           std::ranges::any_of(table.indexes, has_one, &detail::IndexDeclaration::key_meaning) ||
-           std::ranges::any_of(table.rules, is_in_rule);
-  });
+void give_caller(sqlite3_context* to, Arguments) {
+  give_text(to, session_of(to).run->txn.caller());
 }
 
-void give_caller(sqlite3_context* to, int, sqlite3_value**) {
-  const std::string_view name = static_cast<Session*>(sqlite3_user_data(to))->run->txn.caller();
-  sqlite3_result_text(to, name.empty() ? "" : name.data(), static_cast<int>(name.size()), SQLITE_STATIC);
-}
-
-void give_sort_key(sqlite3_context* to, int, sqlite3_value** values) {
-  Session& session = *static_cast<Session*>(sqlite3_user_data(to));
-  const bool is_done = session.run->budget.guard([&] {
-    const auto notation = session.collations.find(datum_of(values[0]).bytes);
-    if (notation == session.collations.end())
-      refuse(fmt::format("the function {}() is not allowed", sort_key_function));
-    const Datum value = datum_of(values[1]);
-    if (value.type == Datum::Type::null) return;
-    const std::string text = value.is_number() ? value.quoted() : std::string(value.bytes);
-    const auto key = notation->second->sort_key(text);
-    key ? sqlite3_result_blob64(to, key->data(), key->size(), SQLITE_TRANSIENT) : notation->second->refuse_text(text);
-  });
-  if (!is_done) sqlite3_result_error_code(to, SQLITE_ERROR);
+/// Takes the name of a table that the statement may read.
+void give_count(sqlite3_context* to, Arguments arguments) {
+  const Session& session = session_of(to);
+  const Relation& relation = *session.relations.find(datum_of(arguments[0]).bytes)->second;
+  sqlite3_result_int64(to, static_cast<std::int64_t>(session.run->txn.table(relation.table).size()));
 }
 
 int bind_value(sqlite3_stmt* to, int at, const Value& value) {
@@ -89,14 +66,16 @@ bool has_stale_plan(const ReadTxn& txn, const Prepared& prepared) {
          });
 }
 
+using Samples = decltype(TypingContext::samples);
+
 /// The first value of each plain table. No live query depends on them.
-std::vector<std::string_view> samples_for(const ReadTxn& txn, const Prepared& prepared) {
+Samples samples_for(const ReadTxn& txn, const Prepared& prepared) {
   const Reading::Unnoticed unnoticed(txn);
-  std::vector<std::string_view> samples;
+  Samples samples;
   for (const auto& [relation, size] : prepared.sizes) {
     if (relation->kind != Relation::Kind::plain) continue;
     if (Cursor row = txn.table(relation->table).cursor(); row.first() && row.value().size() <= sample_bytes_max)
-      samples.push_back(row.value());
+      samples[relation] = row.value();
   }
   return samples;
 }
@@ -120,11 +99,10 @@ class Engine {
     constexpr unsigned bloom_filters = 0x80000;
     if (sqlite3_libversion_number() < 3'042'000)
       sqlite3_test_control(SQLITE_TESTCTRL_OPTIMIZATIONS, own, bloom_filters);
-    require_ok(sqlite3_create_function(own, "caller", 0, SQLITE_UTF8 | SQLITE_DETERMINISTIC, &session_, give_caller,
-                                       nullptr, nullptr));
-    require_ok(sqlite3_create_function(own, sort_key_function, 2, SQLITE_UTF8 | SQLITE_DETERMINISTIC, &session_,
-                                       give_sort_key, nullptr, nullptr));
-    if (declares_decimals(txn)) add_decimal_sum(own, session_);
+    add_function<give_caller>(own, session_, "caller", 0);
+    add_function<give_count>(own, session_, "flotilla_count", 1);
+    add_number_functions(own, session_);
+    add_text_functions(own, session_);
     for (CatalogueEntry& entry : catalogue_of(txn, !engine_key.rights.empty()))
       add_virtual_table(own, session_, std::move(entry));
   }
@@ -133,7 +111,7 @@ class Engine {
     session_.run = &run;
     Prepared& prepared = find(request.text);
     session_.prepared = &prepared;
-    review(request, prepared);
+    give_types(request, prepared);
     // This closes the cursors before their transaction ends.
     const std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)> running(prepared.statement.get(), sqlite3_reset);
     const int count = sqlite3_bind_parameter_count(running.get());
@@ -149,6 +127,7 @@ class Engine {
       if (code != SQLITE_ROW) require_ok(code);
       receiver.add(running.get(), run.budget);
     }
+    if (!run.budget.has_failed()) receiver.end(run.budget);
   }
   void end_run() { uncached_.reset(); }
 
@@ -177,18 +156,23 @@ class Engine {
     return *cached_.emplace(text, std::move(uncached_)).first->second;
   }
 
-  void review(const Request& request, Prepared& prepared) {
-    const auto samples =
-        prepared.reads_json ? samples_for(session_.run->txn, prepared) : std::vector<std::string_view>();
+  /// Runs the typing pass, unless it would give the same result as before.
+  void give_types(const Request& request, Prepared& prepared) {
+    Samples samples = prepared.reads_json ? samples_for(session_.run->txn, prepared) : Samples();
     std::uint64_t hash = 1;
-    for (const Value& value : request.parameters)
-      hash = 7 * hash + (is_json_array(value) ? std::variant_size_v<Value> : value.index());
-    for (const std::string_view sample : samples) hash = 7 * hash + std::hash<std::string_view>()(sample);
-    if (std::exchange(prepared.reviewed_for, hash) == hash) return;
-    std::vector<const Relation*> relations;
-    for (const auto& [relation, size] : prepared.sizes) relations.push_back(relation);
-    const std::string text = reviewed(request.text, relations, request.parameters, samples);
-    if (text != prepared.text) prepare(text, prepared);
+    constexpr std::uint64_t odd_factor = 0x9e3779b97f4a7c15;
+    for (const Value& value : request.parameters) hash = odd_factor * (hash ^ hash >> 32) + class_of_parameter(value);
+    for (const auto& [relation, sample] : samples) hash = odd_factor * hash + std::hash<std::string_view>()(sample);
+    if (std::exchange(prepared.typed_for, hash) == hash) return;
+    Budget& budget = session_.run->budget;
+    TypedStatement typed = with_types(request.text, {session_.relations, request.parameters, std::move(samples),
+                                                     sqlite3_libversion_number(), [&budget] { budget.check(); }});
+    for (const auto& notation : typed.notations) add_collation(connection_.get(), session_, notation);
+    prepared.is_rewritten = true;
+    if (typed.text != prepared.text) prepare(typed.text, prepared);
+    const bool is_described =
+        sqlite3_stmt_isexplain(prepared.statement.get()) == 0 && typed.types.size() == prepared.columns.size();
+    prepared.types = is_described ? std::move(typed.types) : std::vector<std::string>(prepared.columns.size(), "any");
   }
 
   /// Prepares the text. If `prepared` already has column names, they are kept.
@@ -238,6 +222,8 @@ class Engine {
     } else if (words.ends_with("may not be modified") || words.ends_with("may not be altered")) {
       words = only_reads;
     }
+    if (session_.prepared->is_rewritten)
+      refuse(words + ". Calculating exactly takes more nesting, so simplify the statement");
     const int offset =
         words == "incomplete input" ? static_cast<int>(text.size()) : sqlite3_error_offset(connection_.get());
     refuse(offset < 0 ? words : position_text(text.substr(0, begin + offset)) + words);

@@ -21,6 +21,8 @@ class Receiver {
   virtual ~Receiver() = default;
   virtual void begin(Prepared& prepared) = 0;
   virtual void add(sqlite3_stmt* row, Budget& budget) = 0;
+  /// Follows the last row, unless the statement has failed.
+  virtual void end(Budget&) {}
 };
 
 /// Runs a statement on a connection from the database's pool. After an error, the receiver may already have got some

@@ -84,6 +84,10 @@ void KeyPart::take(std::string_view& rest, Cell& cell) const {
   }
 }
 
+void KeyPart::append_null(Bytes& key) const {
+  column.is_optional ? void(key += '\0') : append(column.rank_max + 1, key);
+}
+
 void KeyPart::append(std::uint64_t rank, Bytes& key) const {
   if (column.is_optional) key += '\1';
   for (std::size_t left = column.width; left > 0; --left) key += static_cast<char>(rank >> (8 * (left - 1)));

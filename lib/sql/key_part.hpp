@@ -15,6 +15,8 @@ struct KeyPart {
 
   /// Removes this part from the beginning of a key. Throws if the bytes are of another type.
   void take(std::string_view& rest, Cell& cell) const;
+  /// Requires: the column may be NULL.
+  void append_null(Bytes& key) const;
   void append(std::uint64_t rank, Bytes& key) const;
   void append(std::string_view bytes, Bytes& key) const;
 };

@@ -1,4 +1,5 @@
 // Takes the place of the engine in a library that is built without SQLite.
+#include "flotilla/detail/sql_file.hpp"
 #include "sql/results.hpp"
 
 namespace flotilla {
@@ -11,11 +12,17 @@ auto lacks_sqlite() {
 
 }  // namespace
 
+void sql::prepare_library() {}
+
 Result<sql::Rows> sql::run(const ReadTxn&, std::string_view, const std::vector<Value>&, const Limits&) {
   return lacks_sqlite();
 }
 
 Result<Bytes> sql::answer(const ReadTxn&, std::string_view, std::span<const Value>, const Limits&, bool) {
+  return lacks_sqlite();
+}
+
+Result<std::unique_ptr<detail::SqliteFile>> detail::SqliteFile::open(const std::string&, Remark) {
   return lacks_sqlite();
 }
 

@@ -93,6 +93,7 @@ bool Notation::read_bytes(std::string_view text, std::string& bytes) const {
 }
 
 std::optional<Bytes> Notation::sort_key(std::string_view text) const {
+  if (text == other_text) return Bytes();
   if (Bytes bytes; kind_ > Column::Kind::time) return read_bytes(text, bytes) ? std::optional(bytes) : std::nullopt;
   const auto at = position_of(text);
   if (!at) return std::nullopt;
@@ -110,6 +111,7 @@ int Notation::compare(std::string_view left, std::string_view right) const {
   // A sort compares each text many times, so texts in the canonical spelling are compared without parsing them.
   if (const int order = left.compare(right); order == 0 || (is_canonical(left) && is_canonical(right))) return order;
   if (kind_ == Column::Kind::folded) return detail::fold_case(left).compare(detail::fold_case(right));
+  if (left == other_text || right == other_text) return left == other_text ? -1 : 1;
   const auto both = [&](const auto& read) {
     const auto first = read(left);
     const auto second = read(right);

@@ -20,6 +20,9 @@ class Notation {
     std::int64_t rest = 0;
   };
 
+  /// Stands for any text that is no value. It sorts before all values.
+  static constexpr std::string_view other_text = "\1";
+
   Notation(Column::Kind kind, TypeTree type);
   Notation(const Notation&) = delete;
   Notation& operator=(const Notation&) = delete;

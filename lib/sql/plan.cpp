@@ -27,6 +27,9 @@ struct Constraint {
 
 std::optional<Condition::Operator> operator_of(int op) {
   switch (op) {
+    case SQLITE_INDEX_CONSTRAINT_ISNOTNULL: return Condition::not_null;
+    case SQLITE_INDEX_CONSTRAINT_IS:
+    case SQLITE_INDEX_CONSTRAINT_ISNULL:
     case SQLITE_INDEX_CONSTRAINT_EQ: return Condition::equal;
     case SQLITE_INDEX_CONSTRAINT_GT: return Condition::greater;
     case SQLITE_INDEX_CONSTRAINT_GE: return Condition::greater_equal;
@@ -41,20 +44,22 @@ std::vector<Constraint> usable_constraints(const Relation& relation, sqlite3_ind
   for (int at = 0; at < info.nConstraint; ++at) {
     const auto& [position, op, is_usable, ignored] = info.aConstraint[at];
     const auto comparison = operator_of(op);
-    const bool compares = comparison || op == SQLITE_INDEX_CONSTRAINT_NE || op == SQLITE_INDEX_CONSTRAINT_IS ||
-                          op == SQLITE_INDEX_CONSTRAINT_ISNOT;
-    if (!compares || is_usable == 0 || static_cast<std::size_t>(position) >= relation.columns.size()) continue;
+    if (!comparison || is_usable == 0 || static_cast<std::size_t>(position) >= relation.columns.size()) continue;
     const Column& column = relation.columns[position];
-    const std::string collation = folded_name(sqlite3_vtab_collation(&info, at));
+    const bool matches_null = op == SQLITE_INDEX_CONSTRAINT_IS || op == SQLITE_INDEX_CONSTRAINT_ISNULL;
+    const bool tests_null = op == SQLITE_INDEX_CONSTRAINT_ISNULL || comparison == Condition::not_null;
+    if (tests_null && !column.may_be_null()) continue;
+    // An optional floating-point number has two keys for NULL.
+    if (matches_null && column.is_optional && column.kind == Column::Kind::real) continue;
+    const std::string collation = tests_null ? "" : folded_name(sqlite3_vtab_collation(&info, at));
     // Keys are sorted in the column's own collation, so a range in any other one cannot use them.
-    const bool is_own = collation == (column.notation ? column.notation->name() : "binary");
+    const bool is_own = tests_null || collation == (column.notation ? column.notation->name() : "binary");
     if (!is_own && (collation != "binary" || comparison != Condition::equal)) continue;
-    if (column.kind == Column::Kind::json && comparison != Condition::equal) continue;
+    if (column.kind == Column::Kind::json && op != SQLITE_INDEX_CONSTRAINT_EQ) continue;
     sqlite3_value* literal = nullptr;
-    sqlite3_vtab_rhs_value(&info, at, &literal);
-    const Condition condition{&column, comparison.value_or(Condition::equal), is_own, literal != nullptr};
-    if (ValueFilter unused; literal != nullptr) condition.narrow(literal, unused);
-    if (comparison) all.push_back({condition, at, sqlite3_vtab_in(&info, at, -1) != 0});
+    if (!tests_null) sqlite3_vtab_rhs_value(&info, at, &literal);
+    const Condition condition{&column, *comparison, is_own, literal != nullptr, matches_null && column.may_be_null()};
+    all.push_back({condition, at, sqlite3_vtab_in(&info, at, -1) != 0});
   }
   return all;
 }
@@ -74,28 +79,38 @@ bool gives_order(Plan& plan, const sqlite3_index_info& info) {
   std::set<std::size_t> constant;
   // An `=` makes a column constant, so that it cannot affect the order. That does not hold for a text, because both '7'
   // and '007' may equal 7.
-  for (const std::size_t cell : plan.equal) {
-    if (plan.relation->columns[cell].kind < Column::Kind::text) constant.insert(cell);
+  for (const Condition& condition : plan.conditions) {
+    if (condition.comparison == Condition::equal && condition.column->kind < Column::Kind::text)
+      constant.insert(condition.column->cell);
   }
+  const Relation& relation = *plan.relation;
   std::size_t next = plan.fixed;
   std::optional<bool> is_backward;
-  bool moves_nan = false;
+  bool moves_nulls = false;
+  std::optional<std::size_t> marked;  // the previous term was the marker of this cell, so its NULLs are the highest
   for (const auto& term : std::span(info.aOrderBy, info.nOrderBy)) {
-    if (static_cast<std::size_t>(term.iColumn) >= plan.relation->columns.size()) return false;
-    const std::size_t cell = plan.relation->columns[term.iColumn].cell;
+    const auto position = static_cast<std::size_t>(term.iColumn);
+    const bool is_marker = position >= relation.columns.size();
+    if (is_marker && position - relation.columns.size() >= relation.null_markers.size()) return false;
+    const std::size_t cell =
+        is_marker ? relation.null_markers[position - relation.columns.size()] : relation.columns[position].cell;
+    if (marked && (marked != cell || is_marker)) return false;
     if (constant.contains(cell)) continue;
     while (next < parts.size() && constant.contains(parts[next].column.cell)) ++next;
-    if (next == parts.size() || parts[next].column.cell != cell) return false;
-    if (parts[next].column.kind == Column::Kind::real && !has(plan.tested, cell)) {
-      if (next != plan.fixed || parts[next].column.is_optional) return false;
-      moves_nan = true;
-    }
-    if (is_backward == (term.desc == 0)) return false;
+    if (next == parts.size() || parts[next].column.cell != cell || is_backward == (term.desc == 0)) return false;
     is_backward = term.desc != 0;
+    const bool wants_nulls_high = std::exchange(marked, is_marker ? std::optional(cell) : std::nullopt).has_value();
+    if (is_marker) continue;
+    if (const Column& column = parts[next].column; column.may_be_null() && !has(plan.present, cell)) {
+      const bool has_nan = column.kind == Column::Kind::real;
+      if ((has_nan && column.is_optional) || (has_nan != wants_nulls_high && next != plan.fixed)) return false;
+      moves_nulls = moves_nulls || has_nan != wants_nulls_high;
+    }
     constant.insert(cell);
   }
+  if (marked) return false;
   plan.is_backward = is_backward.value_or(false);
-  plan.moves_nan = moves_nan;
+  plan.moves_nulls = moves_nulls;
   return info.nOrderBy > 0;
 }
 
@@ -109,7 +124,6 @@ void choose_sources(Plan& plan, std::uint64_t used) {
     const Column& column = relation.columns[at];
     // `used` is SQLite's colUsed, whose last bit stands for all columns from 63 on.
     if ((used >> std::min<std::size_t>(at, 63) & 1) == 0 && !has(plan.tested, column.cell)) continue;
-    if (column.kind == Column::Kind::decimal) plan.scale = std::max(plan.scale, column.scale);
     if (plan.sources[column.cell] == Plan::from_key) plan.key_parts = std::max(plan.key_parts, column.cell + 1);
     if (plan.sources[column.cell] != Plan::from_row) continue;
     const std::size_t field = column.cell - relation.key.size();
@@ -133,6 +147,7 @@ void estimate(Candidate& candidate, double visited, bool sorts) {
   // There are no statistics for these conditions, so the factors are fixed guesses.
   double kept = 1;
   for (const Condition& condition : plan.conditions) {
+    if (condition.comparison == Condition::not_null) continue;
     if (has(plan.filtered, condition.column->cell)) {
       kept /= condition.comparison == Condition::equal ? 10 : 3;
     } else if (condition.comparison != Condition::equal) {
@@ -165,12 +180,13 @@ std::optional<Candidate> candidate_for(const Relation& relation, const AccessPat
     plan.conditions.push_back(condition);
     candidate.positions.push_back(position);
     add_once(plan.tested, cell);
-    if (condition.comparison == Condition::equal) add_once(plan.equal, cell);
+    if (!condition.matches_null) add_once(plan.present, cell);
+    if (condition.comparison == Condition::equal && !condition.matches_null) add_once(plan.equal, cell);
     const bool bounds = plan.fixed < path.parts.size() && path.parts[plan.fixed].column.cell == cell;
     plan.is_bounded = plan.is_bounded || bounds;
     if (!bounds && !has(served, cell)) add_once(plan.filtered, cell);
   }
-  if (!std::ranges::all_of(path.required, [&](std::size_t cell) { return has(plan.tested, cell); }))
+  if (!std::ranges::all_of(path.required, [&](std::size_t cell) { return has(plan.present, cell); }))
     return std::nullopt;
   plan.is_ordered = !has_list && gives_order(plan, info);
   choose_sources(plan, info.colUsed);

@@ -28,23 +28,23 @@ struct Plan {
   // These are lists of cells.
   std::vector<std::size_t> tested = {};    ///< all that have a condition
   std::vector<std::size_t> equal = {};     ///< all that have an `=`
+  std::vector<std::size_t> present = {};   ///< those of `tested` that cannot be NULL
   std::vector<std::size_t> filtered = {};  ///< those of `tested` that the path does not serve
 
   std::size_t fixed = 0;    ///< how many leading key parts of the path have an `=`
   bool is_bounded = false;  ///< the next part has a condition
   bool is_ordered = false;
   bool is_backward = false;
-  /// The rows are ordered by the next part, which is a floating-point number. NaN sorts last in a key, but is NULL in
-  /// SQL and so must come first.
-  bool moves_nan = false;
+  /// The rows are ordered by the next part, whose NULLs belong at the other end than in the keys. Keys have an empty
+  /// optional first, and NaN last.
+  bool moves_nulls = false;
 
   std::vector<Source> sources = {};          ///< for each cell
   std::size_t key_parts = 0;                 ///< how many leading parts of the row's key must be decoded
   std::vector<std::uint8_t> row_cells = {};  ///< see Record::read()
-  int scale = -1;                            ///< the largest scale of the decimals that it reads; -1 if none
 };
 
-/// Returns the cheapest plan, and fills in the outputs of `info` for SQLite. Throws if a literal can only be a mistake.
+/// Returns the cheapest plan, and fills in the outputs of `info` for SQLite.
 Plan choose_plan(const ReadTxn& txn, const Relation& relation, Statistics& statistics, bool allows_in_lists,
                  sqlite3_index_info& info);
 

@@ -52,6 +52,9 @@ Relation finished(Relation relation) {
     while (!taken.insert(folded_name(column.name)).second) column.name += '_';
   }
   if (relation.kind != Relation::Kind::index) extend_by_key(*relation.paths.emplace(relation.paths.begin()), relation);
+  for (std::size_t cell = 0; cell < relation.cells; ++cell) {
+    if (relation.columns[cell].may_be_null() && relation.is_in_path(cell)) relation.null_markers.push_back(cell);
+  }
   return relation;
 }
 
@@ -173,6 +176,17 @@ Relation Relation::of_plain(const ReadTxn& txn, const std::string& table) {
   relation.may_be_dropped = detail::Reading::may_be_dropped(txn, table);
   add_key_and_row(relation, parsed("text"), parsed("bytes"), false);
   return finished(std::move(relation));
+}
+
+Relation Relation::of_types(const TypeTree& key, const TypeTree& row) {
+  Relation relation{.kind = Kind::table};
+  add_key_and_row(relation, key, row, true);
+  return finished(std::move(relation));
+}
+
+bool Relation::is_in_path(std::size_t cell) const {
+  const auto is_it = [cell](const KeyPart& part) { return part.column.cell == cell; };
+  return std::ranges::any_of(paths, [&](const AccessPath& path) { return std::ranges::any_of(path.parts, is_it); });
 }
 
 Relation Relation::of_listing(std::string_view row_type, Lister list) {

@@ -33,11 +33,15 @@ struct Relation {
   static Relation of_total(const ReadTxn& txn, const detail::TableDeclaration& table,
                            const detail::RuleDeclaration& total);
   static Relation of_plain(const ReadTxn& txn, const std::string& table);
+  /// Describes the columns of a declared table, but cannot be scanned.
+  static Relation of_types(const TypeTree& key, const TypeTree& row);
   /// `list` returns the encoded rows.
   static Relation of_listing(std::string_view row_type, Lister list);
 
   /// Returns the number of rows, without making a live query depend on it.
   std::uint64_t size(const ReadTxn& txn) const;
+  /// Whether a path is ordered by this cell, perhaps after others.
+  bool is_in_path(std::size_t cell) const;
   /// Requires: `declared` is set.
   detail::OpenTable open(const ReadTxn& txn) const;
   /// Returns a stored row in the newest layout, without its tag.
@@ -64,6 +68,8 @@ struct Relation {
   std::size_t cells = 0;
   std::vector<Column> columns = {};  ///< one for each cell, and then the hidden ones
   std::vector<AccessPath> paths = {};
+  /// The cells of the further hidden columns that say whether a cell is NULL. They follow `columns`.
+  std::vector<std::size_t> null_markers = {};
 };
 
 /// SQLite ignores the case of ASCII letters in names.

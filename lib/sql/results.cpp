@@ -1,8 +1,11 @@
 // The results of statements whose columns are not known in advance.
 #include "sql/results.hpp"
 
+#include <thread>
+
 #include <sqlite3.h>
 
+#include "flotilla/detail/reading.hpp"
 #include "sql/engine.hpp"
 
 namespace flotilla::sql {
@@ -25,9 +28,14 @@ class DecodedRows final : public Receiver {
 };
 
 /// Encodes each row at once. That takes a tenth of the memory, and shows exactly when the result becomes too large.
-class EncodedRows final : public Receiver {
+class EncodedRows : public Receiver {
  public:
-  void begin(Prepared& prepared) override { columns_ = encode_value(prepared.columns); }
+  explicit EncodedRows(bool has_types) : has_types_(has_types) {}
+
+  void begin(Prepared& prepared) override {
+    columns_ = encode_value(prepared.columns);
+    if (has_types_) types_ = encode_value(prepared.types);
+  }
   void add(sqlite3_stmt* row, Budget&) override {
     constexpr std::size_t heads_bytes = 6;
     ValueWriter head;
@@ -35,28 +43,72 @@ class EncodedRows final : public Receiver {
     rows_ += head.take();
     for (int at = 0; at < sqlite3_column_count(row); ++at) {
       rows_ += encode_value(datum_of(sqlite3_column_value(row, at)).copy());
-      if (heads_bytes + columns_.size() + rows_.size() <= value_bytes_limit) continue;
-      throw std::runtime_error(
-          "the result exceeds the limit of 4 MiB after " + std::to_string(count_) +
-          " rows. Select less, read it in pages with ORDER BY and LIMIT, or use `flotilla export` for a whole table");
+      if (heads_bytes + columns_.size() + types_.size() + rows_.size() > value_bytes_limit) refuse_size();
     }
     ++count_;
   }
-  Bytes take() const {
+  /// Returns the rows since the last call.
+  Bytes take() {
     ValueWriter out;
-    out.list(2);
+    out.list(has_types_ ? 3 : 2);
     out.encoded(columns_);
-    out.list(count_);
-    return out.take() + rows_;
+    out.list(std::exchange(count_, 0));
+    return out.take().append(std::exchange(rows_, {})).append(types_);
+  }
+
+ protected:
+  std::size_t bytes() const { return rows_.size(); }
+  [[noreturn]] virtual void refuse_size() const {
+    throw std::runtime_error("the result exceeds the limit of 4 MiB after " + std::to_string(count_) +
+                             " rows. Select less, or use `flotilla export --sql`, which takes any size");
   }
 
  private:
+  bool has_types_;
   Bytes columns_;
+  Bytes types_;
   Bytes rows_;
   std::size_t count_ = 0;
 };
 
+/// Sends the rows in parts while the statement runs, and waits whenever the caller lags behind.
+class SentRows final : public EncodedRows {
+ public:
+  explicit SentRows(const ReadTxn& txn) : EncodedRows(true), txn_(txn) {}
+
+  void add(sqlite3_stmt* row, Budget& budget) override {
+    EncodedRows::add(row, budget);
+    if (bytes() >= part_bytes) send(budget);
+  }
+  void end(Budget& budget) override { send(budget); }
+
+ private:
+  static constexpr std::size_t part_bytes = 64 << 10;
+  /// A caller that takes nothing holds a thread and a snapshot.
+  static constexpr std::chrono::seconds stall_max{30};
+
+  [[noreturn]] void refuse_size() const override {
+    throw std::runtime_error("a row of the result exceeds the limit of 4 MiB");
+  }
+
+  void send(Budget& budget) {
+    if (txn_.error()) throw std::runtime_error(txn_.error()->message());
+    const Bytes part = take();
+    const auto give_up = std::chrono::steady_clock::now() + stall_max;
+    while (budget.restart_clock(), budget.check(), !detail::Reading::offer_part(txn_, part)) {
+      if (std::chrono::steady_clock::now() > give_up) throw std::runtime_error("the output has taken nothing for 30 s");
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    }
+  }
+
+  const ReadTxn& txn_;
+};
+
 }  // namespace
+
+void prepare_library() {
+  Budget::install();
+}
 
 Result<Rows> run(const ReadTxn& txn, std::string_view text, const std::vector<Value>& parameters,
                  const Limits& limits) {
@@ -65,8 +117,10 @@ Result<Rows> run(const ReadTxn& txn, std::string_view text, const std::vector<Va
 }
 
 Result<Bytes> answer(const ReadTxn& txn, std::string_view text, std::span<const Value> parameters, const Limits& limits,
-                     bool) {
-  EncodedRows rows;
+                     bool wants_types) {
+  if (SentRows sent(txn); detail::Reading::takes_parts(txn))
+    return execute(txn, {text, parameters, limits, true}, sent).map([] { return Bytes(); });
+  EncodedRows rows(wants_types);
   return execute(txn, {text, parameters, limits, true}, rows).map([&] { return rows.take(); });
 }
 

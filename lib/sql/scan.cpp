@@ -67,6 +67,11 @@ void Scan::begin(Run& run, const Plan& plan, std::span<sqlite3_value*> arguments
   for (; fixed < plan.fixed; ++fixed) {
     const KeyPart& part = plan.path->parts[fixed];
     const ValueFilter& filter = filters_[part.column.cell];
+    if (!filter.admits_values) {
+      if (!part.column.may_be_null()) return void(at_end_ = true);
+      part.append_null(start_);
+      continue;
+    }
     if (!part.column.has_rank() && !filter.equal.is_set) break;  // only SQLite knows which texts equal a number
     part.column.has_rank() ? part.append(filter.least, start_) : part.append(filter.equal.bytes, start_);
   }
@@ -90,7 +95,7 @@ bool Scan::seek(std::size_t fixed) {
     return value.has_value();
   }
   if (fixed == plan_->fixed && plan_->is_bounded) return enter_bounded();
-  if (fixed == plan_->fixed && plan_->moves_nan) return enter_around_nan();
+  if (fixed == plan_->fixed && plan_->moves_nulls) return enter_around_nulls();
   const bool found = enter(start_, fixed == 0 ? std::nullopt : key_above(start_, parts[fixed - 1]));
   return fixed < plan_->fixed && plan_->is_ordered ? sort_by_later_parts(found) : found;
 }
@@ -116,16 +121,17 @@ bool Scan::enter_bounded() {
   // The empty text is stored with the key of the text "\0", but sorts below it in SQL. So that upper bound is left to
   // SQLite.
   const bool has_high = filter.high.is_set && !(part.maps_empty && filter.high.bytes == detail::empty_text_key);
-  const std::optional<Bytes> low = filter.low.is_set ? key_of(filter.low.bytes, filter.low.is_strict) : start_;
+  const std::optional<Bytes> low = filter.low.is_set ? key_of(filter.low.bytes, filter.low.is_strict)
+                                                     : start_ + (part.column.is_optional ? "\1" : "");
   return low &&
          enter(*low, has_high ? key_of(filter.high.bytes, !filter.high.is_strict) : encoding::end_of_prefix(start_));
 }
 
-/// Scans two ranges, the NaN keys and the others, so that NaN is ordered as SQL orders NULL.
-bool Scan::enter_around_nan() {
+/// Scans two ranges, the keys with NULL and the others, so that the later one comes first.
+bool Scan::enter_around_nulls() {
   const KeyPart& part = plan_->path->parts[plan_->fixed];
   Span first{start_, encoding::end_of_prefix(start_)};
-  part.append(part.column.rank_max + 1, first.low);
+  part.column.is_optional ? void(first.low += '\1') : part.append_null(first.low);
   next_range_ = Span{start_, first.low};
   if (plan_->is_backward) std::swap(first, *next_range_);
   return enter(first.low, first.high);
@@ -143,8 +149,9 @@ bool Scan::sort_by_later_parts(bool found) {
   std::ranges::sort(list_, {}, [&](KeyValue pair) {
     for (const KeyPart& part : std::span(plan_->path->parts).first(plan_->fixed)) part.take(pair.first, ignored);
     const std::string_view later = pair.first;
-    if (plan_->moves_nan) plan_->path->parts[plan_->fixed].take(pair.first, ignored);
-    return std::pair(plan_->moves_nan && !ignored.is_null, later);
+    if (plan_->moves_nulls) plan_->path->parts[plan_->fixed].take(pair.first, ignored);
+    return std::pair(plan_->moves_nulls && ignored.is_null == plan_->path->parts[plan_->fixed].column.is_optional,
+                     later);
   });
   if (plan_->is_backward) std::ranges::reverse(list_);
   mode_ = Mode::list;
@@ -156,7 +163,7 @@ std::optional<std::uint64_t> Scan::wanted_hash(bool has_all_fixed) {
   if (has_all_fixed &&
       (is_one_pair || std::ranges::find_first_of(plan_->filtered, plan_->equal) == plan_->filtered.end()))
     return std::nullopt;
-  if (!pairs_ || plan_->moves_nan || (plan_->is_ordered && !has_all_fixed)) return std::nullopt;
+  if (!pairs_ || plan_->moves_nulls || (plan_->is_ordered && !has_all_fixed)) return std::nullopt;
   const auto [repeated, is_new] = run_->repeated.try_emplace(plan_);
   repeated_ = &repeated->second;
   if (is_new) repeated_->size = relation_.size(run_->txn);

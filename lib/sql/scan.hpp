@@ -57,7 +57,7 @@ class Scan {
   bool seek(std::size_t fixed);
   bool enter(std::string_view low, const std::optional<Bytes>& high);
   bool enter_bounded();
-  bool enter_around_nan();
+  bool enter_around_nulls();
   bool sort_by_later_parts(bool found);
   bool look_up(std::uint64_t hash);
   bool advance();

@@ -8,6 +8,7 @@
 #include "encoding/typed_value.hpp"
 #include "flotilla/model/decimal.hpp"
 #include "sql/engine.hpp"
+#include "sql/number.hpp"
 
 namespace flotilla::sql {
 namespace {
@@ -30,8 +31,17 @@ std::vector<int> positions_of(const Record& type, const std::vector<std::string>
   return positions;
 }
 
-bool write_ranked(const Column& field, const Datum& value, ValueWriter& out) {
+/// A decimal field also takes a double that has errors of rounding after its 15th digit, such as a sum of doubles.
+std::optional<Place> place_in_field(const Column& field, const Datum& value) {
   const auto place = field.place_of(value);
+  if (!place || place->side == 0 || field.kind != Column::Kind::decimal || value.type != Datum::Type::real)
+    return place;
+  const auto rounded = Number::of_digits(value.real, 15);
+  return rounded ? field.place_of(Datum::of_real(rounded->to_double())) : place;
+}
+
+bool write_ranked(const Column& field, const Datum& value, ValueWriter& out) {
+  const auto place = place_in_field(field, value);
   if (!place) return false;
   if (field.kind == Column::Kind::real) {
     const double number = field.real_of(place->rank);
@@ -92,7 +102,7 @@ class TypedRows final : public Receiver, public detail::SqlFields {
       if (const std::int64_t number = sqlite3_value_int64(given); field.holds(number)) return number;
     }
     const Datum value = datum_for(field, given);
-    const auto place = field.place_of(value);
+    const auto place = place_in_field(field, value);
     if (!place || place->side != 0) refuse_field(field, value);
     return field.integer_of(place->rank);
   }

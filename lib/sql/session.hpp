@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "sql/catalogue.hpp"
+#include "sql/number.hpp"
 #include "sql/scan.hpp"
 
 struct sqlite3;
@@ -22,12 +23,13 @@ struct Prepared {
   bool allows_in_lists = true;
   bool reads_json = false;
   std::string text;                                ///< the text that SQLite has prepared
-  std::optional<std::uint64_t> reviewed_for;       ///< a hash of the types of the parameters, and of the samples
+  bool is_rewritten = false;                       ///< it comes from the typing pass, and may call internal functions
+  std::optional<std::uint64_t> typed_for;          ///< a hash of the classes of the parameters, and of the samples
   std::deque<Plan> plans;                          ///< every plan that SQLite has asked for
   std::map<const Relation*, std::uint64_t> sizes;  ///< the numbers of rows when those plans were made
-  int scale = -1;                                  ///< the largest Plan::scale among them
   std::shared_ptr<sqlite3_stmt> statement;
   std::vector<std::string> columns;
+  std::vector<std::string> types;
   /// The last type whose fields select() has matched, and the column of each.
   const Record* matched = nullptr;
   std::vector<int> positions;
@@ -39,14 +41,20 @@ struct Session {
   Prepared* prepared = nullptr;
   bool is_declaring = false;  ///< SQLite also asks the authorizer about the definition of a virtual table
   std::map<std::string, std::shared_ptr<const Notation>, std::less<>> collations;
+  /// The virtual tables that statements have used, by their names in lowercase.
+  std::map<std::string, const Relation*, std::less<>> relations;
+  std::vector<Number> formula_stack;  ///< kept between calls for its memory
 };
 
 /// Registers a relation as a virtual table. Its columns are declared when it is first used.
 void add_virtual_table(sqlite3* connection, Session& session, CatalogueEntry entry);
 /// Forbids everything on a connection that a statement must not do, and sets its limits.
 void confine(sqlite3* connection, Session& session);
-/// Replaces sum() by one that adds decimals exactly.
-void add_decimal_sum(sqlite3* connection, Session& session);
+/// Has no effect if the connection has this collation already.
+void add_collation(sqlite3* connection, Session& session, const std::shared_ptr<const Notation>& notation);
+/// These register the functions that functions.hpp describes.
+void add_number_functions(sqlite3* connection, Session& session);
+void add_text_functions(sqlite3* connection, Session& session);
 
 /// Throws unless a function of SQLite has succeeded.
 void require_ok(int code);

@@ -74,6 +74,7 @@ std::string sql_json_list(const auto& items, const auto& json_of) {
 }  // namespace
 
 void detail::SqlDeclaration::add_to(Commands& commands) const {
+  sql::prepare_library();
   static const auto usual = sql_query_with({});
   auto& query = Declarations::to_change(commands).queries[std::string(sql_query)];
   if (limits || !query) query = limits ? sql_query_with(*limits) : usual;

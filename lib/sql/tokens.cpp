@@ -36,12 +36,20 @@ std::pair<Token::Kind, std::size_t> first_token(std::string_view rest) {
   }
   if (has_digit_at(rest, rest[0] == '.' ? 1 : 0)) {
     do size = end_of_word(rest, size + 1);
-    while (rest.substr(size).starts_with('.') || is_among(rest.substr(size - 1, 2), "e+ e- E+ E-"));
+    while (rest.substr(size).starts_with('.') ||
+           (is_among(rest.substr(size - 1, 2), "e+ e- E+ E-") && !is_among(rest.substr(0, 2), "0x 0X")));
     return {number, size};
   }
   if (is_among(rest.substr(0, 1), "? : @ $")) return {parameter, end_of_word(rest, 1)};
   if (is_in_word(rest[0])) return {word, end_of_word(rest, 1)};
   return {sign, rest.starts_with("->>") ? 3 : is_among(rest.substr(0, 2), "-> <= >= <> != == << >> ||") ? 2 : 1};
+}
+
+std::string unquoted(std::string_view quoted) {
+  std::string text;
+  for (std::size_t at = 1; at + 1 < quoted.size(); at += quoted[at] == quoted[0] && quoted[0] != '[' ? 2 : 1)
+    text += quoted[at];
+  return text;
 }
 
 }  // namespace
@@ -62,16 +70,20 @@ std::vector<Token> tokens_of(std::string_view wording) {
   std::vector<Token> tokens;
   std::map<std::string, std::size_t> named;
   std::size_t parameters = 0;
-  for (std::size_t at = 0; (at = wording.find_first_not_of(" \t\r\n\f", at)) != std::string_view::npos;) {
+  for (std::size_t at = 0; (at = wording.find_first_not_of(" \t\r\n\f\v", at)) != std::string_view::npos;) {
     const std::string_view rest = wording.substr(at);
     if (rest.starts_with("--") || rest.starts_with("/*")) {
       at += size_through(rest, 2, rest[0] == '-' ? "\n" : "*/");
       continue;
     }
+    if (constexpr std::string_view byte_order_mark = "\xef\xbb\xbf"; rest.starts_with(byte_order_mark)) {
+      at += byte_order_mark.size();
+      continue;
+    }
     const auto [kind, size] = first_token(rest);
     const bool has_quotes = kind == Token::Kind::text || kind == Token::Kind::quoted_name;
     Token& token = tokens.emplace_back(
-        Token{kind, std::string(has_quotes ? rest.substr(1, size - 2) : rest.substr(0, size)), at, at + size});
+        Token{kind, has_quotes ? unquoted(rest.substr(0, size)) : std::string(rest.substr(0, size)), at, at + size});
     if (kind == Token::Kind::word || kind == Token::Kind::quoted_name) token.text = folded_name(token.text);
     if (kind == Token::Kind::parameter &&
         (rest[0] != '?' || !detail::integer_of(token.text.substr(1), token.parameter)))

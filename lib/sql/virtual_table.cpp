@@ -7,6 +7,7 @@
 
 #include "sql/notation.hpp"
 #include "sql/session.hpp"
+#include "sql/typing.hpp"
 
 namespace flotilla::sql {
 namespace {
@@ -61,23 +62,16 @@ int collate(void* given, int left_size, const void* left, int right_size, const 
   return order;
 }
 
-void add_collation(sqlite3* connection, Session& session, const std::shared_ptr<const Notation>& notation) {
-  if (session.collations.contains(notation->name())) return;
-  std::unique_ptr<Collation> collation(new Collation{session, notation});
-  require_ok(sqlite3_create_collation_v2(connection, notation->name().c_str(), SQLITE_UTF8, collation.get(), collate,
-                                         [](void* own) { delete static_cast<Collation*>(own); }));
-  session.collations.emplace(notation->name(), collation.release()->notation);
-}
-
 void declare(sqlite3* connection, Session& session, const Relation& relation) {
   std::string text = "CREATE TABLE x(";
   for (const Column& column : relation.columns) {
     text += '"';
     for (const char byte : column.name) text.append(byte == '"' ? 2 : 1, byte);
-    text += fmt::format("\" {}{} COLLATE {}, ", column.affinity(), column.is_hidden ? " HIDDEN" : "",
-                        column.notation ? column.notation->name() : "BINARY");
+    text += fmt::format("\" {}{}{} COLLATE {}, ", column.affinity(), column.is_hidden ? " HIDDEN" : "",
+                        column.may_be_null() ? "" : " NOT NULL", column.notation ? column.notation->name() : "BINARY");
     if (column.notation) add_collation(connection, session, column.notation);
   }
+  for (const std::size_t cell : relation.null_markers) text += null_marker(cell) + " INTEGER HIDDEN, ";
   // SQLite must tell rows apart for OR and RIGHT JOIN. There are no rowids, so a hidden column identifies each row.
   text += "__row BLOB HIDDEN PRIMARY KEY) WITHOUT ROWID";
   session.is_declaring = true;
@@ -93,6 +87,7 @@ int connect_table(sqlite3* connection, void* given, int, const char* const*, sql
     std::unique_ptr<VirtualTable> table(
         new VirtualTable{{}, source.session, source.entry.make(source.session.run->txn)});
     declare(connection, source.session, table->relation);
+    source.session.relations[folded_name(source.entry.name)] = &table->relation;
     *made = table.release();
   });
 }
@@ -107,7 +102,6 @@ int plan_scan(sqlite3_vtab* given, sqlite3_index_info* info) {
     const Plan& plan = prepared.plans.emplace_back(
         choose_plan(run.txn, table.relation, table.statistics, prepared.allows_in_lists, *info));
     run.budget.charge(2 * (sizeof plan + plan.sources.size() + plan.conditions.size() * sizeof(Condition)));
-    prepared.scale = std::max(prepared.scale, plan.scale);
     info->idxNum = static_cast<int>(prepared.plans.size() - 1);
     info->idxStr = sqlite3_mprintf("%s", plan.text().c_str());
     info->needToFreeIdxStr = 1;
@@ -147,6 +141,8 @@ void give_terminated(std::string_view text, sqlite3_context* to) {
 
 [[gnu::noinline]] void give_other(VirtualCursor& cursor, std::size_t at, sqlite3_context* to) {
   const std::vector<Column>& columns = cursor.relation.columns;
+  if (const auto& markers = cursor.relation.null_markers; at - columns.size() < markers.size())
+    return sqlite3_result_int(to, cursor.scan.cell(markers[at - columns.size()]).is_null ? 1 : 0);
   const Datum value = at < columns.size()
                           ? columns[at].show(cursor.scan.cell(columns[at].cell), cursor.storage)
                           : Datum{.type = Datum::Type::blob, .bytes = cursor.storage = cursor.scan.identity()};
@@ -189,6 +185,14 @@ constexpr sqlite3_module relation_module{
     .xColumn = give_column};
 
 }  // namespace
+
+void add_collation(sqlite3* connection, Session& session, const std::shared_ptr<const Notation>& notation) {
+  if (session.collations.contains(notation->name())) return;
+  std::unique_ptr<Collation> collation(new Collation{session, notation});
+  require_ok(sqlite3_create_collation_v2(connection, notation->name().c_str(), SQLITE_UTF8, collation.get(), collate,
+                                         [](void* own) { delete static_cast<Collation*>(own); }));
+  session.collations.emplace(notation->name(), collation.release()->notation);
+}
 
 void add_virtual_table(sqlite3* connection, Session& session, CatalogueEntry entry) {
   auto* const source = new Source{session, std::move(entry)};  // SQLite also destroys it if the call fails

@@ -3,7 +3,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -113,8 +112,6 @@ struct WantedQuery {
   std::string name;
   std::vector<Bytes> args;
   detail::QueryOptions options;
-  /// Set on the member if the client takes the result in parts. See detail::QueryScope::offer_part.
-  std::function<bool(std::string_view)> offer_part = {};
 };
 std::string encode(std::string_view name, const std::vector<Bytes>& args, const detail::QueryOptions& options);
 WantedQuery decode_query(Decoder& in);

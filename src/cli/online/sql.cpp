@@ -14,6 +14,8 @@
 #include "cli/common/connection.hpp"
 #include "cli/common/values.hpp"
 #include "cli/online/sql_output.hpp"
+#include "cli/rows/results.hpp"
+#include "cli/rows/transfer.hpp"
 #include "flotilla/detail/value_text.hpp"
 #include "flotilla/model/tokens.hpp"
 
@@ -28,7 +30,7 @@ constexpr std::string_view sql_shortcuts = R"(  .tables           list the table
 constexpr std::string_view sql_examples = R"(The dialect is that of SQLite, and statements can only read:
 
   flotilla sql 'SELECT city, count(*) FROM users GROUP BY 1'
-  flotilla sql --csv 'SELECT * FROM orders WHERE day >= ? AND total > ?' 2026-12-01 100
+  flotilla sql --format csv 'SELECT * FROM orders WHERE day >= ? AND total > ?' 2026-12-01 100
 
 A plain table has the columns key and value. The cells of an imported CSV file are strings in JSON, so convert numbers before
 you compare or sort them:
@@ -50,6 +52,7 @@ struct SqlArguments {
   bool watch = false;
   bool csv = false;
   bool json = false;
+  std::optional<RowFormat> format;
 };
 
 /// Returns the size of the first statement or shortcut, with its end; 0 if it is not complete.
@@ -143,6 +146,13 @@ class SqlShell {
   }
 
   int ask(const std::string& text, const std::vector<sql::Value>& parameters) {
+    if (args_.format) {
+      const auto written = OpenFile::open("-", "we").and_then([&](const OpenFile& output) {
+        return write_result(client_, {text, parameters, options_}, {.format = *args_.format, .remark = remark_on_rows},
+                            output);
+      });
+      return written ? Exit::done : refuse(written.error());
+    }
     const auto call = sql::statement(text, parameters);
     const Result<sql::Rows> found = client_.query(call, options_);
     if (!found) return refuse(explained(found.error()));
@@ -227,9 +237,13 @@ void add_sql(Program& program) {
   // the value of an option.
   subcommand.allow_extras()->parse_complete_callback(
       [&subcommand = subcommand, &args = args] { args.parameters = sql_parameters_in(subcommand); });
-  subcommand.add_flag("--csv", args.csv, "print CSV with a header. NULL is an empty cell");
+  subcommand.add_flag("--csv", args.csv, "print CSV with the exact strings, which a spreadsheet may run as formulas");
   subcommand.add_flag("--json", args.json, "print one line of JSON with the columns and the rows")->excludes("--csv");
   subcommand.add_flag("--watch", args.watch, "print the result again whenever it changes")->needs("STATEMENT");
+  add_row_format(subcommand, args.format, false,
+                 "print a result of any size as `flotilla export` does: jsonl, csv (for spreadsheets), plain-csv (for "
+                 "databases) or exact-csv")
+      ->excludes("--csv", "--json", "--watch");
   subcommand.add_flag("--local", args.local,
                       "read what the member knows, which may be old. This works without a majority");
   add_duration(subcommand, "--timeout", args.timeout, "end a statement after this time. Default: 1m",

@@ -1,1 +1,1 @@
-cli_sources += files('export.cpp', 'import.cpp', 'loader.cpp', 'targets.cpp')
+cli_sources += files('export.cpp', 'import.cpp', 'loader.cpp', 'results.cpp', 'targets.cpp')

@@ -19,15 +19,19 @@ namespace flotilla::cli {
 
 using RowFormat = detail::rows::Format;
 
+/// With `is_sqlite`, the option also takes the name sqlite, which sets that instead of `format`.
 inline CLI::Option* add_row_format(CLI::App& subcommand, std::optional<RowFormat>& format, bool reads,
-                                   const std::string& description) {
+                                   const std::string& description, bool* is_sqlite = nullptr) {
   std::map<std::string, RowFormat> names{{"jsonl", RowFormat::json_lines},
                                          {"ndjson", RowFormat::json_lines},
                                          {"csv", RowFormat::csv},
                                          {"exact-csv", RowFormat::exact_csv},
                                          {"plain-csv", RowFormat::plain_csv}};
   if (reads) names["postgres"] = RowFormat::postgres;
-  const auto set = [&format, names](const std::string& name) { format = names.at(name); };
+  if (is_sqlite != nullptr) names["sqlite"] = {};
+  const auto set = [&format, names, is_sqlite](const std::string& name) {
+    name == "sqlite" ? void(*is_sqlite = true) : void(format = names.at(name));
+  };
   return subcommand.add_option_function<std::string>("--format", set, description)
       ->option_text("NAME")
       ->check(CLI::IsMember(names));

@@ -319,9 +319,10 @@ void ClientSession::run_query(const Request& request, Decoder& in, Ask ask) {
     flow_ = live;
     return live->start(db_.live_queries(), std::move(wanted));
   }
+  Queries::OfferPart offer_part;
   if (ask == Ask::query_in_parts) {
     if (!ends_with_token()) return;
-    wanted.offer_part = [frames = frames_](std::string_view part) {
+    offer_part = [frames = frames_](std::string_view part) {
       return frames->unsent_bytes() < page_bytes_max && (frames->send(client::data_frame, part), true);
     };
   }
@@ -330,7 +331,7 @@ void ClientSession::run_query(const Request& request, Decoder& in, Ask ask) {
       [self = shared_from_this(), request](const Result<Queries::Answer>& found) {
         self->answer(request, found.map([](const Queries::Answer& one) { return client::encode(one); }));
       },
-      [frames = frames_] { return !frames->is_open(); });
+      [frames = frames_] { return !frames->is_open(); }, std::move(offer_part));
 }
 
 void ClientSession::serve(const Request& request, Ask ask, Decoder& in) {

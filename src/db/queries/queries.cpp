@@ -82,22 +82,24 @@ Result<Queries::Answer> Queries::run(std::string_view name, const std::vector<By
   return run_in(*txn, {name, args, options, deadline, abandoned}, nullptr);
 }
 
-void Queries::start(client::WantedQuery wanted, detail::AnswerCompletion done, detail::Abandoned abandoned) {
+void Queries::start(client::WantedQuery wanted, detail::AnswerCompletion done, detail::Abandoned abandoned,
+                    OfferPart offer_part) {
   struct Started {
     client::WantedQuery wanted;
     detail::AnswerCompletion done;
     detail::Abandoned abandoned;
     Clock::time_point deadline;
+    OfferPart offer_part;
   };
   const Clock::time_point deadline = deadline_of(wanted.options);
-  const auto call =
-      std::make_shared<const Started>(Started{std::move(wanted), std::move(done), std::move(abandoned), deadline});
+  const auto call = std::make_shared<const Started>(
+      Started{std::move(wanted), std::move(done), std::move(abandoned), deadline, std::move(offer_part)});
   catch_up(call->wanted.options, [this, call](const Result<void>& current) {
     if (!current) return call->done(fail(current.error()));
     const auto work = [this, call](const Error* refusal) {
       if (refusal != nullptr) return call->done(fail(*refusal));
       call->done(run_now({call->wanted.name, call->wanted.args, call->wanted.options, call->deadline, call->abandoned,
-                          call->wanted.offer_part}));
+                          call->offer_part}));
     };
     submit(call->wanted.name, call->deadline, work, call->abandoned);
   });

@@ -25,6 +25,7 @@ class Queries {
  public:
   using Answer = detail::AnswerOf<Bytes>;
   using Clock = std::chrono::steady_clock;
+  using OfferPart = std::function<bool(std::string_view)>;  ///< see detail::QueryScope::offer_part
   /// One call of a query. It only refers to its parts, which the caller must keep alive.
   struct Call {
     std::string_view name;
@@ -32,7 +33,7 @@ class Queries {
     const detail::QueryOptions& options;
     Clock::time_point deadline;
     const detail::Abandoned& abandoned;
-    std::function<bool(std::string_view)> offer_part = {};
+    OfferPart offer_part = {};
   };
 
   explicit Queries(detail::DbImpl& db);
@@ -41,7 +42,8 @@ class Queries {
   Result<Answer> run(std::string_view name, const std::vector<Bytes>& args, const detail::QueryOptions& options,
                      const detail::Abandoned& abandoned = {});
   /// Like run(), but returns at once. The query runs on a thread of the pool.
-  void start(client::WantedQuery wanted, detail::AnswerCompletion done, detail::Abandoned abandoned = {});
+  void start(client::WantedQuery wanted, detail::AnswerCompletion done, detail::Abandoned abandoned = {},
+             OfferPart offer_part = {});
   /// Lists the commands and queries that the caller may use.
   Result<model::Functions> describe(const detail::Caller& caller);
 
