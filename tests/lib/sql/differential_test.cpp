@@ -272,10 +272,10 @@ class Statements {
       case 0: return "SELECT *" + rest;
       case 1:
         return "SELECT {#+}" + one.name + rest + " ORDER BY 1" +
-               dice_.of({"", " DESC", " NULLS LAST", " LIMIT 3 OFFSET 1"});
+               dice_.of({"", " DESC", " NULLS LAST", " DESC NULLS FIRST", " LIMIT 3 OFFSET 1"});
       case 2:
         return "SELECT {#+}" + one.name + ", {#+}" + two + rest + " ORDER BY " +
-               dice_.of({"1, 2", "1 DESC, 2 DESC", "1, 2 DESC"});
+               dice_.of({"1, 2", "1 DESC, 2 DESC", "1, 2 DESC", "1 NULLS LAST, 2", "1, 2 NULLS LAST"});
       case 3: return "SELECT {#+}" + one.name + ", count(*)" + rest + " GROUP BY 1";
       case 4: return "SELECT " + dice_.of({"min({#+}", "max({#+}", "DISTINCT ({#+}"}) + one.name + ")" + rest;
       case 5:
@@ -328,7 +328,8 @@ class Statements {
   }
 
   std::string literal(Family family) {
-    if (family <= json && dice_.once_in(25)) {
+    // Unlike SQLite, we compare a u64 with a text by their values.
+    if (family <= json && family != u64 && dice_.once_in(25)) {
       may_be_refused = true;
       family = dice_.of<Family>({number, text, u64, blob});
     }
@@ -354,6 +355,7 @@ class Statements {
     }
     if (dice_.once_in(8))
       return joined({name, " IN (", literal(family), ", ", literal(family), ", ", literal(family), ")"});
+    if (dice_.once_in(12)) return name + dice_.of({" IS NULL", " IS NULL", " IS NOT NULL"});
     if (dice_.once_in(30)) return name + (family == text ? dice_.of({" LIKE 'a%'", " GLOB 'a*'"}) : " IS NOT NULL");
     if (const Column second = dice_.of(table.columns); dice_.once_in(16)) {
       // SQLite does not tell that a number in a row value is a literal.
@@ -371,6 +373,8 @@ class Statements {
       if (one.family < blob || !other.serial.ends_with(".serial")) return condition(other, 1);
       second = {"y" + one.name.substr(1), one.family};
     }
+    if (std::min(one.family, second.family) == text && std::max(one.family, second.family) == u64)
+      return condition(other, 1);
     may_be_refused = may_be_refused || second.family != one.family;
     // A double of 2^53 is a rounded number of cents.
     may_be_refused = may_be_refused || one.name.ends_with("price") != second.name.ends_with("price");

@@ -1,0 +1,69 @@
+// The program `flotilla` with tables of the types that SQLite lacks. `lines` and `indexed_lines` differ only in their indexes.
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "flotilla/command_line.hpp"
+#include "flotilla/model.hpp"
+#include "flotilla/model/decimal.hpp"
+#include "flotilla/model/import.hpp"
+#include "flotilla/standard.hpp"
+
+namespace ledger {
+
+namespace model = flotilla::model;
+using Money = model::Decimal<2>;
+using Time = std::chrono::sys_time<std::chrono::microseconds>;
+enum class State : std::uint8_t { open, paid, cancelled };
+
+struct Part {
+  std::string item;
+  Money price;
+  Time at;
+  std::uint64_t hash = 0;
+  State state = State::open;
+  std::chrono::seconds wait = {};
+};
+struct Line {
+  int album = 0;
+  Money price;
+  Money rebate;
+  model::Decimal<4> rate;
+  std::optional<Money> refund;
+  int quantity = 0;
+  Time placed;
+  std::optional<std::chrono::sys_seconds> sent;
+  std::chrono::year_month_day day = {};
+  std::uint64_t hash = 0;
+  bool gift = false;
+  double weight = 0;
+  std::string note;
+  std::vector<Part> parts;
+  std::optional<Part> extra;
+};
+struct Link {
+  std::int64_t playlist = 0;
+  std::int64_t track = 0;
+};
+struct Nothing {};
+
+using model::index;
+constexpr auto lines = model::table<std::int64_t, Line>("lines");
+constexpr auto indexed = model::table<std::int64_t, Line>(
+    "indexed_lines", index("by_price", &Line::price), index("by_rate", &Line::rate),
+    index("by_refund", &Line::refund, &Line::quantity), index("by_placed", &Line::placed),
+    index("by_sent", &Line::sent), index("by_day", &Line::day), index("by_hash", &Line::hash),
+    index("by_weight", &Line::weight));
+constexpr auto links = model::table<Link, Nothing>("links");
+
+}  // namespace ledger
+
+int main(int count, char** words) {
+  using namespace ledger;
+  flotilla::Commands commands = flotilla::standard_commands();
+  commands.add(lines, indexed, links);
+  commands.add(model::import_into(lines)).add(model::import_into(indexed)).add(model::import_into(links));
+  return flotilla::run_command_line(count, words, commands);
+}

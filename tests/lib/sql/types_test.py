@@ -1,0 +1,173 @@
+#!/usr/bin/env python3
+"""SQL is exact about decimals, times and large integers, whichever plan it takes. ledger_case.py has the usage."""
+from ledger_case import TABLES, LedgerCase, Refused, Row, main
+
+LARGE = 14695981039346656037
+
+
+def part(item: str, price: str, **more: object) -> Row:
+    return {'item': item, 'price': price, 'at': '2026-01-31T10:30:00Z', 'hash': 0, 'state': 'open', 'wait': 'PT9S',
+            **more}
+
+
+class Types(LedgerCase):
+    def check(self, statement: str, right: str, *args: object) -> None:
+        """Runs the statement on both tables, for which @ stands. Spaces separate the rows of `right`."""
+        for table in TABLES:
+            with self.subTest(statement=statement[:300], table=table):
+                rows = self.result(statement.replace('@', table), *args)['rows']
+                self.assertEqual(' '.join(','.join(map(str, row)) for row in rows), right)
+
+    def keys(self, condition: str, right: str, *args: object) -> None:
+        self.check(f'SELECT key FROM @ WHERE {condition} ORDER BY key', right, *args)
+        self.check(f'SELECT key FROM @ GROUP BY key HAVING count(*) FILTER (WHERE {condition})', right, *args)
+
+    def refused(self, statement: str, words: str, *args: object) -> None:
+        for table in TABLES:
+            with self.subTest(statement=statement[:300], table=table), self.assertRaisesRegex(Refused, words):
+                self.result(statement.replace('@', table), *args)
+
+    def test_no_price_differs_from_the_average_of_equal_prices(self) -> None:
+        self.fill({'album': album, 'price': '0.99'} for album in range(1, 31) for _ in range(album))
+        self.check('SELECT count(*) FILTER (WHERE price <> mean), sum(price - mean) FROM '
+                   '(SELECT price, avg(price) OVER (PARTITION BY album) AS mean FROM @)', '0,0.0')
+        self.check('SELECT count(*) FROM @ t WHERE price <> (SELECT avg(price) FROM @ WHERE album = t.album)', '0')
+
+    def test_decimals_are_calculated_and_rounded_exactly(self) -> None:
+        self.fill([{'price': '85.00', 'rebate': '4.25', 'rate': '0.1000'},
+                   {'price': '100.05', 'rebate': '95.00', 'rate': '0.1000'}])
+        for expression, right in {
+                'round((price - rebate) * rate, 2)': '8.08 0.51', 'round(-(price - rebate) * rate, 2)': '-8.08 -0.51',
+                "printf('%.2f', (price - rebate) * rate)": '8.08 0.51', 'round((price - rebate) / 10, 2)': '8.08 0.51',
+                'abs(rebate - price)': '80.75 5.05', 'price % 0.1': '0.0 0.05', 'mod(price, 2)': '1.0 0.05',
+                'CAST((price - 100) * 100 AS INTEGER)': '-1500 5', 'coalesce(refund, 5) / 2': '2.5 2.5',
+                'coalesce(refund, 0) + 1': '1 1', 'price / 0': 'None None', 'price + refund': 'None None',
+                'quantity / 2': '0 0', 'price * 0.000001': '0.000085 0.00010005',
+                ' + '.join(['rate'] * 900): '90.0 90.0'}.items():
+            self.check(f'SELECT {expression} FROM @ ORDER BY key', right)
+        self.check('SELECT price * ? FROM @ ORDER BY key', '101.15 119.0595', 1.19)
+        self.check('SELECT round(avg(price), 2), sum(DISTINCT rate * 3), total(rate + 0.2) FROM @', '92.53,0.3,0.6')
+        self.check('SELECT "price - rebate" FROM (SELECT price - rebate FROM @) ORDER BY 1', '5.05 80.75')
+        self.check('SELECT price - rebate FROM @ UNION SELECT 5.05 ORDER BY price - rebate', '5.05 80.75')
+        self.check('WITH RECURSIVE t(n, due) AS (SELECT 0, 0 UNION ALL SELECT n + 1, due + rate FROM t, @ '
+                   'WHERE n < 3 AND key = 1) SELECT due * 3 FROM t', '0 0.3 0.6 0.9')
+        self.assertEqual(self.result('SELECT price  - rebate FROM lines')['columns'], ['price  - rebate'])
+
+    def test_a_result_with_more_than_15_digits_is_refused_unless_it_is_rounded_or_compared(self) -> None:
+        self.fill([{'price': '123456789012.34', 'rate': '1.0001'}])
+        self.refused('SELECT price * rate FROM @', r'round\(')
+        self.refused('SELECT sum(price * rate) FROM @', r'round\(')
+        self.check('SELECT round(sum(price * rate), 2) FROM @', '123469134691.24')
+        self.keys('price + 0.000001 > price', '1')
+        self.keys('price * rate + 0.000001 > price * rate', '1')
+        self.refused('SELECT key FROM @ WHERE rate = 1.00010000000000000001', 'quotes')
+        self.refused('SELECT sum(key) OVER (ORDER BY price RANGE 0.1 PRECEDING) FROM @', '_units')
+
+    def test_a_scan_has_no_tolerance(self) -> None:
+        self.fill([{'price': '0.30', 'rebate': '0.10', 'refund': '0.20', 'rate': '0.0700', 'weight': 0.1},
+                   {'price': '0.30', 'rebate': '0.15', 'refund': '0.15', 'rate': '0.0500', 'weight': 0.15}])
+        self.check('SELECT count(*), sum(price) FROM @ WHERE price IN (SELECT rebate + refund FROM @)', '2,0.6')
+        self.keys('price = 0.1 + 0.2', '1 2')
+        self.keys('rate BETWEEN .06 - 0.01 AND .06 + 0.01', '1 2')
+        self.keys('price = ?', '', 0.1 + 0.2)
+        self.keys('price < ?', '1 2', 0.1 + 0.2)
+
+    def test_a_sum_of_doubles_does_not_depend_on_their_order(self) -> None:
+        self.fill({'weight': weight} for weight in (1e100, 1, -1e100, 0.5))
+        self.check('SELECT sum(weight), avg(weight), total(-weight) FROM @', '1.5,0.375,-1.5')
+        self.check('SELECT sum(weight) OVER (ORDER BY key ROWS 2 PRECEDING) FROM @ LIMIT 1 OFFSET 2', '1.0')
+        self.check('SELECT round(CAST(2.675 AS REAL), 2), round(CAST(1.005 AS REAL), 2), round(-2.5)', '2.68,1.01,-3.0')
+
+    def test_values_in_containers_keep_their_types_and_their_spelling(self) -> None:
+        self.fill([{'parts': [part('pen', '9.00'), part('cap', '0.20', at='2026-01-31T10:30:00.5Z', state='paid'),
+                              part('desk', '250.00', hash=str(LARGE), wait='PT1M', state='cancelled')],
+                    'extra': part('a', '0.10')},
+                   {'extra': part('b', '0.20')}, {'extra': part('c', '-100.00')}, {}])
+        each = 'FROM @, json_each(parts) p'
+        for condition, right in {"price' > 100": 'desk', "price' = '9.00'": 'pen', "price' IN (9, 0.2)": 'cap pen',
+                                 "at' > '2026-01-31 10:30:00'": 'cap', "state' > 'open'": 'cap desk',
+                                 "wait' > 10": 'desk',
+                                 f"hash' = '{LARGE}'": 'desk'}.items():
+            self.check(f"SELECT p.value->>'item' {each} WHERE p.value->>'{condition} ORDER BY 1", right)
+        self.check(f"SELECT max(p.value->>'price'), max(p.value->>'at'), max(p.value->>'wait') {each}",
+                   '250.00,2026-01-31T10:30:00.5Z,60')
+        self.check(f"SELECT p.value->>'price' {each} ORDER BY 1", '0.20 9.00 250.00')
+        self.check("SELECT sum(extra->>'price') FROM @ WHERE extra->>'price' > 0", '0.3')
+        self.check("SELECT key FROM @ ORDER BY coalesce(json_extract(extra, '$.price'), 0)", '3 4 1 2')
+        self.keys("parts->>'$[2].price' > parts->0->>'price'", '1')
+        self.refused('SELECT key FROM @ WHERE extra->>? > 0', 'CAST', 'price')
+        self.refused('SELECT max(atom) FROM @, json_tree(parts)', 'CAST')
+
+    def test_times_are_compared_by_their_values_in_either_order(self) -> None:
+        self.fill([{'note': '2026-01-31 10:30'}, {'placed': '2026-02-01T23:59:59.999999Z', 'note': 'none'}])
+        shift = ("WITH shift(begins, ends) AS (VALUES ('2026-01-31 06:00:00', '2026-01-31 14:00:00')) "
+                 'SELECT key FROM shift JOIN @ ON ')
+        for condition in ('placed >= begins AND placed < ends', 'begins <= placed AND ends > placed',
+                          '(ends, 1) > (placed, 1)', '+ends > coalesce(sent, placed)'):
+            self.check(shift + condition, '1')
+        self.check("WITH n(at) AS (SELECT min(placed) FROM @) SELECT at < datetime('2026-01-31 12:00') FROM n", '1')
+        self.check("SELECT placed < '2026-01-31 12:00:00' FROM (SELECT min(placed) AS placed FROM @)", '1')
+        self.check("SELECT count(*) FROM (SELECT '2026-01-31 10:30' UNION SELECT min(placed) FROM @)", '1')
+        self.check("SELECT strftime('%d', max(coalesce(sent, '2026-01-31 11:00'), placed)) = '31' FROM @", '1 0')
+        self.check('SELECT date(placed), unixepoch(placed) % 60 FROM @ WHERE key = 2', '2026-02-01,59')
+        for condition in ('note = placed', 'placed = note', "datetime(placed) < '2026-01-31T10:31:00Z'",
+                          "date(placed) < '2026-02'", "datetime(placed) IN (SELECT min(placed) FROM @)",
+                          "'2026-01-31 10:30' IN (sent, placed)"):
+            self.keys(condition, '1')
+        self.refused('SELECT CAST(placed AS DATE), count(*) FROM @ GROUP BY 1', r'date\(placed\)')
+        self.refused("SELECT key FROM @ WHERE placed >= date('2026-02-03', '-1 week')", 'no modifier')
+        self.refused("SELECT date(placed, '-' || ? || ' weeks') FROM @", 'no modifier', 2)
+        self.refused("SELECT strftime('%Q', placed) FROM @", 'no %Q')
+        self.refused("SELECT count(*) FILTER (WHERE gift = 'true') FROM @", 'TRUE or FALSE')
+        self.refused("SELECT 1 FROM (SELECT '2026-01-31 10:30' AS placed) JOIN @ USING (placed)", 'with ON')
+
+    def test_large_unsigned_integers_are_exact_or_refused(self) -> None:
+        self.fill({'hash': str(number)} for number in (7, LARGE, 9))
+        listed = 'hash IN (SELECT value FROM json_each(?))'
+        self.keys(listed, '1 2', [7, str(LARGE)])
+        self.refused('SELECT key FROM @ WHERE ' + listed, '20 digits', [7, LARGE])
+        self.keys("hash = '7'", '1')
+        self.check('SELECT hash % 10, hash + 1 FROM @ WHERE key = 2', f'7,{LARGE + 1}')
+        self.check('SELECT sum(hash) FROM @', str(LARGE + 16))
+        self.refused('SELECT hash * 2 FROM @', '64 bits')
+        self.refused('SELECT hash & 1 FROM @', 'too large')
+
+    def test_extremes_nulls_and_counts_need_no_scan(self) -> None:
+        self.fill([{'refund': '2.00', 'weight': 'NaN'}, {'sent': '2026-01-01T00:00:00Z', 'weight': 2},
+                   {'refund': '1.00', 'weight': 1}])
+        for statement, right, plan in [
+                ('SELECT min(price) FROM @', '0.0', 'by_price'),
+                ('SELECT min(refund) FROM @', '1.0', 'by_refund'),
+                ('SELECT min(weight) FROM @ t WHERE t.key > 9 OR gift = 0', '1.0', 'by_weight'),
+                ('SELECT max(sent) FROM @', '2026-01-01T00:00:00Z', 'by_sent'),
+                ('SELECT key FROM @ WHERE refund IS NULL', '2', 'search by index by_refund'),
+                ('SELECT key FROM @ WHERE weight IS NULL', '1', 'search by index by_weight'),
+                ('SELECT key FROM @ WHERE refund IS 1', '3', 'search by index by_refund'),
+                ('SELECT key FROM @ ORDER BY refund NULLS LAST', '3 1 2', 'by_refund'),
+                ('SELECT key FROM @ ORDER BY refund DESC NULLS FIRST', '2 1 3', 'by_refund'),
+                ('SELECT key FROM @ ORDER BY weight NULLS LAST', '3 2 1', 'by_weight'),
+                ('SELECT day FROM @ ORDER BY 1 NULLS LAST LIMIT 1', '2026-01-31', 'by_day'),
+                ('SELECT count(*) FROM @', '3', 'CONSTANT ROW')]:
+            self.check(statement, right)
+            with self.subTest(statement=statement):
+                steps = str(self.result('EXPLAIN QUERY PLAN ' + statement.replace('@', TABLES[1]))['rows'])
+                self.assertIn(plan, steps)
+                self.assertNotIn('TEMP B-TREE', steps)
+        self.keys('sent IS NULL', '1 3')  # its index lacks those rows
+        self.keys('refund IS ?', '2', None)
+
+    def test_results_name_their_types(self) -> None:
+        self.assertEqual(self.result('SELECT key, price * rate, avg(price), max(placed), day, hash, gift, note, parts, '
+                                     'NULL FROM lines')['types'],
+                         ['integer', 'decimal(6)', 'real', 'time', 'date', 'unsigned', 'boolean', 'text', 'json',
+                          'any'])
+
+    def test_a_statement_cannot_call_internal_functions_or_nest_without_limit(self) -> None:
+        self.refused("SELECT flotilla_count('@')", 'not allowed')
+        self.refused('SELECT ' + '(' * 300 + '1' + ')' * 300, 'nesting|stack overflow')
+        chain = ''.join(f', t{n + 1} AS (SELECT x FROM t{n})' for n in range(1500))
+        self.refused(f'WITH t0(x) AS (SELECT 1){chain} SELECT x FROM t1500', 'nesting')
+
+
+if __name__ == '__main__':
+    main()
