@@ -118,7 +118,8 @@ class FileOfSqlite final : public detail::SqliteFile {
   Result<void> create(const model::RecordedTable& recorded) override {
     return attempt([&] {
       FileTable& table = tables_.emplace(recorded.name(), FileTable{recorded.name()}).first->second;
-      const Relation& relation = table.relation.emplace(Relation::of_types(recorded.key_type(), recorded.row_type()));
+      const Relation& relation = table.relation.emplace(Relation::of_types(
+          recorded.key_type(), recorded.has_text_rows() ? TypeTree{.kind = "bytes"} : recorded.row_type()));
       table.tag = recorded.has_text_rows() ? Bytes() : recorded.tagged({});
       const bool has_only_keys = recorded.row_type().has_fields() && recorded.row_type().parts.empty();
       for (const Column& column :

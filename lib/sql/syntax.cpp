@@ -267,7 +267,13 @@ class Parser {
 
   void list(Expression& made) {
     made.kind = Kind::in;
-    if (take("(")) return contents(made);
+    if (take("(")) {
+      contents(made);
+      if (made.operands.size() != 2 || made.operands[1].bare().kind != Kind::subquery) return;
+      // SQLite takes `IN ((SELECT ...))` as `IN (SELECT ...)`.
+      made.select = made.operands[1].bare().select;
+      return made.operands.pop_back();
+    }
     // `IN table` stands for `IN (SELECT * FROM table)`.
     const auto all = std::make_shared<Select>();
     Core& star = all->cores.emplace_back(Core{.columns = {ResultColumn()}});

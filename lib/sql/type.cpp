@@ -74,7 +74,7 @@ Type mix_of(const Type& one, const Type& other) {
 bool has_quoted_values(const TypeTree& type) {
   using enum encoding::Scalar::Kind;
   const encoding::Scalar scalar(type);
-  if (scalar.kind() == none) return type.kind == "outer" || std::ranges::any_of(type.parts, has_quoted_values);
+  if (scalar.kind() == none) return std::ranges::any_of(type.parts, has_quoted_values);
   return scalar.kind() == decimal || scalar.kind() == time || scalar.kind() == duration;
 }
 
@@ -101,7 +101,9 @@ Type type_within(const SharedPlace& outer, const TypeTree& declared) {
             .spelling = signature_of(scalar.type())};
   }
   Type type = Type::of_column(Column("the value", declared)).computed();
-  if (scalar.kind() == encoding::Scalar::Kind::duration && scalar.tick() != 0) {
+  if (scalar.kind() == encoding::Scalar::Kind::time && type.kind != TypeKind::notated) return {TypeKind::opaque};
+  if (scalar.kind() == encoding::Scalar::Kind::duration) {
+    if (scalar.tick() == 0) return {TypeKind::opaque};
     type.is_quoted = true;
     type.tick = scalar.tick();
   } else if (type.kind == TypeKind::decimal) {
@@ -206,8 +208,11 @@ std::string Type::name() const {
 }
 
 Type Type::any_part() const {
-  return {kind == Kind::opaque || (kind == Kind::json && has_quoted_values(*place->type)) ? Kind::opaque
-                                                                                          : Kind::unknown};
+  if (kind != Kind::json) return {kind == Kind::opaque ? kind : Kind::unknown};
+  // A recursive type also holds the structures around it.
+  const JsonPlace* whole = place.get();
+  while (whole->around && signature_of(*whole->type).find(":outer") != std::string::npos) whole = whole->around.get();
+  return {has_quoted_values(*whole->type) ? Kind::opaque : Kind::unknown};
 }
 
 Type Type::element() const {

@@ -168,7 +168,10 @@ void Typer::add_sources(std::span<const syntax::TableReference> tables, Scope& s
       add_sources(table.nested, scope, joins);
       for (Source& inner : std::span(scope.sources).subspan(right)) inner.group_name = source.name;
     } else {
-      if (auto derived = table.select ? select(*table.select, scope.outer) : common_fields(table.name, scope)) {
+      const bool has_schema = tokens_[table.span.first + 1].is(".");
+      if (auto derived = table.select ? select(*table.select, scope.outer)
+                         : has_schema ? std::nullopt
+                                      : common_fields(table.name, scope)) {
         for (const Field& field : *derived) source.fields.push_back({field.name, field.type.as_column()});
       } else if (const auto known = context_.relations.find(table.name); known != context_.relations.end()) {
         source.relation = known->second;

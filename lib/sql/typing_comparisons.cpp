@@ -126,7 +126,7 @@ void Typer::select_again(const Expression& subquery, const std::vector<std::stri
   for (std::size_t at = 0; at < selected.size(); ++at) names.push_back(selected_name(at));
   if (names == selected) return;
   const std::size_t first = subquery.kind == Expression::Kind::in ? subquery.token + 1 : subquery.span.first;
-  const bool is_table = !tokens_[first].is("(");
+  const bool is_table = !tokens_[first].is("(") || tokens_[first + 1].is("(");
   rewrite_.wrap({first, subquery.span.last},
                 fmt::format("(WITH flotilla_rows({}) AS {}", fmt::join(names, ", "), is_table ? "(SELECT * FROM " : ""),
                 fmt::format("{} SELECT {} FROM flotilla_rows)", is_table ? ")" : "", fmt::join(selected, ", ")));

@@ -249,12 +249,14 @@ Typer::Operand Typer::arithmetic(Operand left, Operand right, std::size_t sign, 
 
 /// Joins two operands into one formula. The token of their operator becomes the comma between them.
 Typer::Operand Typer::continued(Operand left, Operand right, std::size_t sign, char step) {
+  const auto count = [](const Operand& one) {
+    return std::max<std::size_t>(1, std::ranges::count(one.steps, formula::operand));
+  };
+  while (count(left) + count(right) > formula::operands_max)
+    finish(count(left) > count(right) ? left : right, formula::fraction);
   std::string steps;
-  for (Operand* operand : {&left, &right}) {
-    if (static_cast<std::size_t>(std::ranges::count(operand->steps, formula::operand)) > formula::operands_max / 2)
-      finish(*operand, formula::fraction);
+  for (const Operand* operand : {&left, &right})
     steps += operand->steps.empty() ? std::string(1, formula::operand) : operand->steps;
-  }
   rewrite_.replace(sign, ",");
   return {{}, {left.span.first, right.span.last}, steps + step};
 }

@@ -1,2 +1,2 @@
 cli_sources += files('bench.cpp', 'calls.cpp', 'compare.cpp', 'consumer.cpp', 'data.cpp', 'last_copies.cpp', 'members.cpp', 'migrate.cpp', 'query.cpp', 'quorum.cpp',
-  'row_change.cpp', 'sql.cpp', 'sql_output.cpp', 'status.cpp', 'timers.cpp', 'token.cpp', 'top.cpp', 'typed_rows.cpp', 'upkeep.cpp', 'watch.cpp')
+  'row_change.cpp', 'status.cpp', 'timers.cpp', 'token.cpp', 'top.cpp', 'typed_rows.cpp', 'upkeep.cpp', 'watch.cpp')

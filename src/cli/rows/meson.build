@@ -1,1 +1,1 @@
-cli_sources += files('export.cpp', 'import.cpp', 'loader.cpp', 'results.cpp', 'targets.cpp')
+cli_sources += files('export.cpp', 'import.cpp', 'loader.cpp', 'results.cpp', 'sql.cpp', 'sql_output.cpp', 'targets.cpp')

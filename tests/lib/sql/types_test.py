@@ -110,6 +110,8 @@ class Types(LedgerCase):
         self.check("SELECT count(*) FROM (SELECT '2026-01-31 10:30' UNION SELECT min(placed) FROM @)", '1')
         self.check("SELECT strftime('%d', max(coalesce(sent, '2026-01-31 11:00'), placed)) = '31' FROM @", '1 0')
         self.check('SELECT date(placed), unixepoch(placed) % 60 FROM @ WHERE key = 2', '2026-02-01,59')
+        self.check("WITH @ AS (SELECT * FROM main.@) SELECT '2026-02-01 23:59:59.999999' IN "
+                   '((SELECT coalesce(sent, placed) FROM @))', '1')
         for condition in ('note = placed', 'placed = note', "datetime(placed) < '2026-01-31T10:31:00Z'",
                           "date(placed) < '2026-02'", "datetime(placed) IN (SELECT min(placed) FROM @)",
                           "'2026-01-31 10:30' IN (sent, placed)"):

@@ -24,11 +24,23 @@ class Statements final : public Feature {
                    : fmt::format("SELECT t.* FROM [{}] i CROSS JOIN [{}] t USING (key)", order.name(), order.table));
       table->judge(world, member, order, question, page);
       world.count(table->rollout.is_pending() ? "statements during a release" : "statements compared");
-      if (page && order.index.empty()) compare_with_scan(world, txn, order.table);
+      if (page && order.index.empty())
+        compare_with_scan(world, txn, order.table), compare_shortcuts(world, txn, order.table);
     }
   }
 
  private:
+  /// These statements are rewritten so that they need no scan. A join with one row prevents that.
+  static void compare_shortcuts(World& world, const ReadTxn& txn, const std::string& table) {
+    const std::string column = world.one_of(
+        sql::select<std::string>(txn, "SELECT name FROM flotilla_columns WHERE table_name = ?", table).value());
+    for (const std::string& result : {std::string("count(*)"), "min([" + column + "])", "max([" + column + "])"}) {
+      const std::string text = fmt::format("SELECT {} FROM [{}]", result, table);
+      if (sql::run(txn, text).value() != sql::run(txn, text + ", (SELECT 1)").value())
+        throw Violation("a statement differs from a scan", text);
+    }
+  }
+
   /// A `+` before a column hides it from the planner.
   static void compare_with_scan(World& world, const ReadTxn& txn, const std::string& table) {
     const auto columns =

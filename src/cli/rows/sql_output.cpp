@@ -1,4 +1,4 @@
-#include "cli/online/sql_output.hpp"
+#include "cli/rows/sql_output.hpp"
 
 #include <algorithm>
 #include <map>
