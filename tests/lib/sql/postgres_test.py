@@ -81,7 +81,7 @@ class Postgres(LedgerCase):
                     if 'more than 15 digits' not in str(refusal):
                         wrong.append(f'{text}\n  {refusal}')
                     continue
-                if len(ours) != len(right) or [list(map(like, *pair)) for pair in zip(ours, right, strict=True)] != right:
+                if len(ours) != len(right) or [list(map(like, *rows)) for rows in zip(ours, right)] != right:
                     wrong.append(f'{text}\n   ours: {str(ours):.300}\n  right: {str(right):.300}')
         version = self.result('SELECT sqlite_version()')['rows'][0][0]
         print(f'SQLite {version}, seed {SEED}: {COUNT} statements, {len(refused)} refused, {len(wrong)} wrong answers')

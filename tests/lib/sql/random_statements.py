@@ -125,7 +125,8 @@ class Statements:
     def statement(self) -> str:
         """The rows of each have a defined order."""
         def value() -> str:
-            return self.one_of(lambda: self.number(self.random.randrange(4)), lambda: self.time(self.random.randrange(3)))
+            return self.one_of(lambda: self.number(self.random.randrange(4)),
+                               lambda: self.time(self.random.randrange(3)))
         rest = f'FROM @ t WHERE {self.condition(2)}'
         order = self.one_of('NULLS FIRST', 'NULLS LAST', 'DESC NULLS FIRST', 'DESC NULLS LAST')
         sign = self.one_of('=', '<', '>=')
