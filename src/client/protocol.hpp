@@ -39,6 +39,7 @@ enum class Ask : std::uint8_t {
   functions = 18,
   duplicates = 19,
   events = 20,
+  query_in_parts = 21,
 };
 inline constexpr std::uint8_t answer_frame = 64;
 inline constexpr std::uint8_t news_frame = 65;

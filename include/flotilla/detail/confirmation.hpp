@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "flotilla/db.hpp"
+#include "flotilla/detail/long_jobs.hpp"
 
 namespace flotilla::detail {
 
@@ -30,6 +31,6 @@ void when_confirmed(DB& db, const SeenState& seen, std::function<void(Result<voi
 /// Runs a query in the newest local state, and blocks this thread until that state is confirmed. After a barrier, that makes the
 /// query linearizable.
 Result<AnswerOf<Bytes>> query_confirmed(DB& db, std::string_view name, const std::vector<Bytes>& args,
-                                        const Caller& caller);
+                                        const Caller& caller, const Abandoned& abandoned);
 
 }  // namespace flotilla::detail

@@ -187,7 +187,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   Result<void> permit(Ask ask);
   void serve(const Request& request, Ask ask, Decoder& in);
   void greet(const Request& request);
-  void run_query(const Request& request, Decoder& in, bool is_live);
+  void run_query(const Request& request, Decoder& in, Ask ask);
   Result<std::string> list_tables(DigestAt& seen, std::optional<TableKind> only = {});
   Result<std::string> list_schema(std::string_view only, DigestAt& seen);
   bool ends_with_token();
@@ -317,7 +317,8 @@ Result<std::string> ClientSession::list_schema(std::string_view only, DigestAt& 
   return client::encode_record(rows);
 }
 
-void ClientSession::run_query(const Request& request, Decoder& in, bool is_live) {
+void ClientSession::run_query(const Request& request, Decoder& in, Ask ask) {
+  const bool is_live = ask == Ask::live_query;
   client::WantedQuery wanted = client::decode_query(in);
   if (!in.done() || (is_live && flow_)) return frames_->close();
   wanted.options.timeout = request.call.timeout;
@@ -327,12 +328,19 @@ void ClientSession::run_query(const Request& request, Decoder& in, bool is_live)
     flow_ = live;
     return live->start(db_.live_queries(), std::move(wanted));
   }
+  Queries::OfferPart offer_part;
+  if (ask == Ask::query_in_parts) {
+    if (!ends_with_token()) return;
+    offer_part = [frames = frames_](std::string_view part) {
+      return frames->unsent_bytes() < page_bytes_max && (frames->send(client::data_frame, part), true);
+    };
+  }
   db_.queries().start(
       std::move(wanted),
       [self = shared_from_this(), request](const Result<Queries::Answer>& found) {
         self->answer(request, found.map([](const Queries::Answer& one) { return client::encode(one); }));
       },
-      [frames = frames_] { return !frames->is_open(); });
+      [frames = frames_] { return !frames->is_open(); }, std::move(offer_part));
 }
 
 void ClientSession::serve(const Request& request, Ask ask, Decoder& in) {
@@ -373,7 +381,8 @@ void ClientSession::serve(const Request& request, Ask ask, Decoder& in) {
       break;
     }
     case Ask::query:
-    case Ask::live_query: run_query(request, in, ask == Ask::live_query); break;
+    case Ask::query_in_parts:
+    case Ask::live_query: run_query(request, in, ask); break;
     case Ask::functions:
       answer(request, db_.queries().describe(caller_).map([&in](const model::Functions& all) {
         return client::encode_record(in.done() ? as_in_release_1_1(all) : all);

@@ -49,6 +49,7 @@ struct Queries::Started {
   detail::AnswerCompletion done;
   detail::Abandoned abandoned;
   Clock::time_point deadline;
+  OfferPart offer_part;
 };
 
 bool Queries::follows_from_data(const Result<Answer>& result) {
@@ -65,7 +66,8 @@ Queries::Queries(detail::DbImpl& db)
              .jobs = "queries",
              .begins_late_jobs = true}) {}
 
-void Queries::submit(std::string_view name, Clock::time_point deadline, std::function<void(const Error*)> work) {
+void Queries::submit(std::string_view name, Clock::time_point deadline, std::function<void(const Error*)> work,
+                     detail::Abandoned abandoned) {
   // Exceptions are dropped here. Otherwise the queue would call `fail`, and the call would complete a second time.
   const auto once = [work = std::move(work)](const Error* refusal) {
     static_cast<void>(net::thrown_by([&] { work(refusal); }));
@@ -75,7 +77,9 @@ void Queries::submit(std::string_view name, Clock::time_point deadline, std::fun
   constexpr std::string_view sql_too_late =
       "the statement did not begin in time. SQL gets at most half of Options::query_threads, and none was free";
   pool_.submit({.kind = name == sql_query ? Job::Kind::capped : Job::Kind::read,
-                .limits = {.deadline = deadline, .too_late = name == sql_query ? sql_too_late : too_late},
+                .limits = {.deadline = deadline,
+                           .abandoned = std::move(abandoned),
+                           .too_late = name == sql_query ? sql_too_late : too_late},
                 .run = [once](const JobLimits&, const Job::CopyPermit&) { once(nullptr); },
                 .fail = [once](const Error& why) { once(&why); }});
 }
@@ -85,39 +89,42 @@ Queries::Clock::time_point Queries::deadline_of(const detail::QueryOptions& opti
 }
 
 Result<Queries::Answer> Queries::run(std::string_view name, const std::vector<Bytes>& args,
-                                     const detail::QueryOptions& options) {
+                                     const detail::QueryOptions& options, const detail::Abandoned& abandoned) {
   const Clock::time_point deadline = deadline_of(options);
   const bool waits = is_linearizable(options) || options.at_least;
   const auto txn =
       waits ? db_.read_after(is_linearizable(options) ? Index() : options.at_least, {.timeout = options.timeout})
             : db_.read_local();
   if (!txn) return fail(txn.error());
-  return run_in(*txn, {name, args, options, deadline, {}}, nullptr);
+  return run_in(*txn, {name, args, options, deadline, abandoned}, nullptr);
 }
 
 Result<Queries::Answer> Queries::run_confirmed(std::string_view name, const std::vector<Bytes>& args,
-                                               const detail::Caller& caller) {
+                                               const detail::Caller& caller, const detail::Abandoned& abandoned) {
   const detail::QueryOptions options{.consistency = Consistency::local, .caller = caller};
   const Clock::time_point deadline = deadline_of(options);
   DigestAt seen;
-  Result<Answer> result = run_now({name, args, options, deadline, {}}, seen);
+  Result<Answer> result = run_now({name, args, options, deadline, abandoned}, seen);
   if (!follows_from_data(result)) return result;
   return db_.await_confirmed(seen, call_until(deadline)).and_then([&] { return std::move(result); });
 }
 
-void Queries::start(client::WantedQuery wanted, detail::AnswerCompletion done, detail::Abandoned abandoned) {
+void Queries::start(client::WantedQuery wanted, detail::AnswerCompletion done, detail::Abandoned abandoned,
+                    OfferPart offer_part) {
   const Clock::time_point deadline = deadline_of(wanted.options);
-  const auto call =
-      std::make_shared<const Started>(Started{std::move(wanted), std::move(done), std::move(abandoned), deadline});
+  const auto call = std::make_shared<const Started>(
+      Started{std::move(wanted), std::move(done), std::move(abandoned), deadline, std::move(offer_part)});
   catch_up(call->wanted.options, [this, call](const Result<void>& current) {
     if (!current) return call->done(fail(current.error()));
-    submit(call->wanted.name, call->deadline, [this, call](const Error* refusal) {
+    const auto work = [this, call](const Error* refusal) {
       if (refusal != nullptr) return call->done(fail(*refusal));
       DigestAt seen;
-      Result<Answer> result =
-          run_now({call->wanted.name, call->wanted.args, call->wanted.options, call->deadline, call->abandoned}, seen);
+      Result<Answer> result = run_now({call->wanted.name, call->wanted.args, call->wanted.options, call->deadline,
+                                       call->abandoned, call->offer_part},
+                                      seen);
       finish(call, std::move(result), seen);
-    });
+    };
+    submit(call->wanted.name, call->deadline, work, call->abandoned);
   });
 }
 
@@ -148,6 +155,10 @@ Result<Queries::Answer> Queries::run_now(const Call& call, DigestAt& seen) {
   const auto txn = db_.read_local();
   if (!txn) return fail(txn.error());
   seen = {txn->index(), txn->digest()};
+  if (call.offer_part && is_linearizable(call.options)) {  // its parts leave before it ends
+    if (auto confirmed = db_.await_confirmed(seen, call_until(call.deadline)); !confirmed)
+      return fail(confirmed.error());
+  }
   return run_in(*txn, call, nullptr);
 }
 
@@ -170,6 +181,7 @@ Result<Queries::Answer> Queries::run_in(const ReadTxn& txn, const Call& call, st
                                             call.name == sql_query ? "statement" : "query " + printable(call.name)));
   };
   detail::QueryScope scope(txn, call.options.caller.name(), stop_reason, reads != nullptr);
+  scope.offer_part = call.offer_part;
   // The permission is checked within the scope, so the token's row joins the read set, and revoking the token
   // invalidates a live query.
   Result<Bytes> result = admit(txn, call.name, call.options.caller).and_then([&] { return invoke(txn, call); });

@@ -27,6 +27,7 @@ class Queries {
  public:
   using Answer = detail::AnswerOf<Bytes>;
   using Clock = std::chrono::steady_clock;
+  using OfferPart = std::function<bool(std::string_view)>;  ///< see detail::QueryScope::offer_part
   /// One call of a query. It only refers to its parts, which the caller must keep alive.
   struct Call {
     std::string_view name;
@@ -34,16 +35,20 @@ class Queries {
     const detail::QueryOptions& options;
     Clock::time_point deadline;
     const detail::Abandoned& abandoned;
+    OfferPart offer_part = {};
   };
 
   explicit Queries(detail::DbImpl& db);
 
   /// Waits until the member is as current as the options demand, and runs the query on this thread.
-  Result<Answer> run(std::string_view name, const std::vector<Bytes>& args, const detail::QueryOptions& options);
+  Result<Answer> run(std::string_view name, const std::vector<Bytes>& args, const detail::QueryOptions& options,
+                     const detail::Abandoned& abandoned = {});
   /// See detail::query_confirmed().
-  Result<Answer> run_confirmed(std::string_view name, const std::vector<Bytes>& args, const detail::Caller& caller);
+  Result<Answer> run_confirmed(std::string_view name, const std::vector<Bytes>& args, const detail::Caller& caller,
+                               const detail::Abandoned& abandoned);
   /// Like run(), but returns at once. The query runs on a thread of the pool.
-  void start(client::WantedQuery wanted, detail::AnswerCompletion done, detail::Abandoned abandoned = {});
+  void start(client::WantedQuery wanted, detail::AnswerCompletion done, detail::Abandoned abandoned = {},
+             OfferPart offer_part = {});
   /// Lists the commands and queries that the caller may use.
   Result<model::Functions> describe(const detail::Caller& caller);
 
@@ -59,7 +64,8 @@ class Queries {
   /// Whether the result follows from the data, unlike an error of the member. It holds until the read set changes.
   static bool follows_from_data(const Result<Answer>& result);
   /// Calls `work` exactly once: with nullptr on a thread of the pool, or on any thread with the reason for a refusal.
-  void submit(std::string_view name, Clock::time_point deadline, std::function<void(const Error* refusal)> work);
+  void submit(std::string_view name, Clock::time_point deadline, std::function<void(const Error* refusal)> work,
+              detail::Abandoned abandoned = {});
   JobQueue& pool() { return pool_; }
   OfferedQueries& offered() { return *offered_; }
 
