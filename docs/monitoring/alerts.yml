@@ -91,6 +91,12 @@ groups:
         annotations:
           summary: A timer of {{ $labels.job }} has been due for {{ $value | humanizeDuration }}.
           description: Timers wait until all voters have their command. `flotilla timers` lists and cancels them.
+      - alert: FlotillaTimersFailed
+        expr: max by (job) (flotilla_failed_timers) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} timers of {{ $labels.job }} have failed."
+          description: "`flotilla timers failed` shows their errors. Retry or drop them."
       - alert: FlotillaMemberBehind
         # The members are scraped at different times, so the commit index must be older than any scrape.
         expr: max by (job) (flotilla_commit_index offset 1m) - on (job) group_right () flotilla_applied_index > 10000

@@ -308,6 +308,14 @@ struct Status {
   /// * Describes how the cluster has settled such a case, and names the command. It stays for an hour, and for as long as an input
   /// is refused because it has crashed this build. Otherwise it is empty.
   std::string decision;
+
+  /// The timers of one command that have failed, and are kept for `flotilla timers retry` or `drop`.
+  struct FailedTimers {
+    std::string command;
+    std::uint64_t count = 0;
+  };
+  std::vector<FailedTimers> failed_timers;  ///< sorted by command
+  std::uint64_t discarded_timers = 0;       ///< failed timers that were discarded to make room for these
 };
 
 /// The name of the enumerator, such as "leader".

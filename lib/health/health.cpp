@@ -240,6 +240,25 @@ Problem fragmented_file(const Address& address, const Status& status) {
                         address)};
 }
 
+/// This is only a note, because the cluster works, and a rolling restart must not wait for it.
+Problem timers_have_failed(const Status& status) {
+  constexpr std::size_t names_max = 5;
+  std::size_t total = 0;
+  std::string names;
+  for (std::size_t at = 0; const Status::FailedTimers& timers : status.failed_timers) {
+    total += timers.count;
+    if (at < names_max) names += fmt::format("{}{} of '{}'", at == 0 ? "" : ", ", timers.count, timers.command);
+    if (at++ == names_max) names += ", and others";
+  }
+  return {fmt::format("{} failed: {}.{}", count(total, "timer has", "timers have"), names,
+                      status.discarded_timers == 0
+                          ? ""
+                          : fmt::format(" To keep them, {} discarded.",
+                                        count(status.discarded_timers, "earlier one was", "earlier ones were"))),
+          "`flotilla timers failed` shows their arguments and errors. Correct the cause, and run `flotilla timers "
+          "retry`. If they are not needed, run `flotilla timers drop`."};
+}
+
 Health assess_cluster(const std::vector<MemberAnswer>& answers, const Status& best) {
   Assessment facts(answers, best);
   Finding outage = find_outage(facts);
@@ -258,6 +277,7 @@ Health assess_cluster(const std::vector<MemberAnswer>& answers, const Status& be
   judge_indexes(health.members, problems);
   judge_commands(health.members, problems, health.notes);
   judge_journals(health.members, problems, health.notes);
+  if (!best.failed_timers.empty()) health.notes.push_back(timers_have_failed(best));
   for (const MemberHealth& member : health.members) {
     if (member.status && member.status->fragmented)
       health.notes.push_back(fragmented_file(member.info.address, *member.status));

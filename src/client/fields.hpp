@@ -113,6 +113,12 @@ void visit_fields(T& consumer, Visit&& visit) {
   visit("failure", consumer.failure);
 }
 
+template <Is<Status::FailedTimers> T, class Visit>
+void visit_fields(T& timers, Visit&& visit) {
+  visit("command", timers.command);
+  visit("count", timers.count);
+}
+
 template <Is<Status> T, class Visit>
 void visit_fields(T& status, Visit&& visit) {
   visit("cluster_id", status.cluster_id);
@@ -190,6 +196,8 @@ void visit_fields(T& status, Visit&& visit) {
   visit("unconfirmed", status.unconfirmed);
   visit("abstains", status.abstains);
   visit("decision", status.decision);
+  visit("failed_timers", status.failed_timers);
+  visit("discarded_timers", status.discarded_timers);
 }
 
 template <Is<Distribution> T, class Visit>

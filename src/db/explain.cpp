@@ -47,8 +47,8 @@ Result<CommandEffect> effect_of(repair::History& history, const raft::Entry& ent
     ran = true;
     writes = std::move(run.writes);
   };
-  const auto store = history.replay(scratch->path() / "state",
-                                    state::observed(state::with_timer_cancellation(commands), observe), false);
+  const auto store =
+      history.replay(scratch->path() / "state", state::observed(state::with_timer_commands(commands), observe), false);
   if (!store) return fail(store.error());
   if (entry.index > history.committed()) {
     return fail(Errc::invalid_argument,

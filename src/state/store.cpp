@@ -173,7 +173,7 @@ Store::~Store() = default;
 // --- Opening and closing
 
 Result<std::unique_ptr<Store>> Store::open(const StoreOptions& options, Commands commands) {
-  auto opened = open_database(options, with_timer_cancellation(std::move(commands)));
+  auto opened = open_database(options, with_timer_commands(std::move(commands)));
   if (!opened) return fail(with_advice(opened.error(), options.directory));
   return opened;
 }
@@ -393,6 +393,10 @@ std::uint64_t Store::next_expiry() const {
 
 std::uint64_t Store::next_timer() const {
   return parts_->machine.next_timer();
+}
+
+std::shared_ptr<const FailedTimerCounts> Store::failed_timers() const {
+  return parts_->machine.failed_timers();
 }
 
 Result<DueTimers> Store::due_timers(

@@ -181,6 +181,8 @@ class Store {
 
   /// When the first timer is due, in the time that commands see. Returns no_timer if there is no timer. Thread: any.
   std::uint64_t next_timer() const;
+  /// See Applied::failed_timers.
+  std::shared_ptr<const FailedTimerCounts> failed_timers() const;
   /// See state::due_timers().
   Result<DueTimers> due_timers(std::uint64_t time, std::string_view from,
                                const std::function<bool(std::string_view id, std::string_view name)>& skips) const;

@@ -123,6 +123,52 @@ class Timers(AdminCase):
         self.assertTrue(self.timers(member, *admin)[0]['typed'])
         self.assertEqual(self.ask(member, 'timers', *cancel, *admin), 'Cancelled 1 timer.\n')
 
+    def failed(self, member, count):
+        wait_until(f'{count} timers have failed',
+                   lambda: sum(one['count'] for one in member.status()['failed_timers']) == count
+                   and not self.timers(member))
+        return self.timers(member, 'failed')
+
+    def test_failed_timers_outlast_crashes_and_are_retried_or_dropped(self):
+        archive = self.files / 'archive'
+        member = self.serve(application('timers'), 'data', '--journal', archive)
+        wait_until('the archive has a backup', lambda: member.status()['journal']['backup_index'] > 0)
+        for key in 7, 8, 9:
+            self.call(member, 'plan_move', 0, [key, 'Oslo\x1b'])
+        first, second, third = self.failed(member, 3)
+        self.assertEqual((first['command'], first['arguments']), ('relocate', [{'user': 7, 'city': 'Oslo\x1b'}]))
+        self.assertIn('users', first['message'])
+        self.assertNotIn('\x1b', self.ask(member, 'timers', 'failed'))
+        self.assertIn("3 timers have failed: 3 of 'relocate'", self.ask(member, 'status'))
+        self.assertEqual(self.ask(member, 'timers', 'drop', second['id']), 'Dropped 1 timer.\n')
+        self.assertIn('There is no failed timer', self.refused(member, 'timers', 'retry', second['id']))
+        for crash in member.kill, member.kill_and_lose_redo_log:
+            crash()
+            member.start(application('timers'))
+            member.wait()
+            self.assertEqual(self.failed(member, 2), [first, third])
+        member.close()
+        self.program.run('restore', archive, self.files / 'restored')
+
+        restored = self.serve(application('timers'), 'restored')
+        self.assertEqual(self.failed(restored, 2), [first, third])
+        self.call(restored, 'fill', 9)
+        self.assertEqual(self.ask(restored, 'timers', 'retry', '--command', 'relocate'), 'Restarted 2 timers.\n')
+        again, = self.failed(restored, 1)
+        self.assertEqual(again['arguments'], third['arguments'])
+        self.assertIn('Oslo\\u001b', self.ask(restored, 'get', 'users', '7'))
+
+    def test_failed_timers_take_bounded_space(self):
+        member = self.serve(application('timers'))
+        self.call(member, 'plan', 1200, 0, 'relocate', 'no move')
+        self.assertEqual(len(self.failed(member, 1000)), 1000)
+        self.assertIn('200 earlier ones were discarded', ' '.join(self.ask(member, 'status').split()))
+        self.call(member, 'plan', 20, 0, 'relocate', 'x' * 1_000_000)
+        self.assertEqual(len(self.failed(member, 16)), 16)
+        self.assertEqual(member.status()['discarded_timers'], 1204)
+        self.assertEqual(self.ask(member, 'timers', 'drop', '--command', 'relocate'), 'Dropped 16 timers.\n')
+        self.assertNotIn('timer', self.ask(member, 'status'))
+
     def test_wrong_usage_cancels_nothing(self):
         member = self.member('data')
         valid = '0' * 48

@@ -75,6 +75,9 @@ std::string prometheus(const Status& status, const Metrics& metrics) {
             status.bad_credentials || !status.expiring_certificate.empty());
   out.gauge("flotilla_timers_overdue_seconds", "On the leader, for how long the oldest timer has been due.",
             static_cast<std::uint64_t>(status.timers_overdue / std::chrono::seconds(1)));
+  std::uint64_t failed_timers = 0;
+  for (const Status::FailedTimers& timers : status.failed_timers) failed_timers += timers.count;
+  out.gauge("flotilla_failed_timers", "Timers that have failed, and wait for a retry or a drop.", failed_timers);
   out.gauge("flotilla_command_running_seconds", "For how long running commands have held up the log.",
             static_cast<std::uint64_t>(status.command_running / std::chrono::seconds(1)));
   out.gauge("flotilla_log_waiting_seconds", "For how long the oldest unfinished write to the log has been waiting.",

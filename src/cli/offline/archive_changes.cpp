@@ -15,6 +15,7 @@
 #include "cli/offline/archive_reader.hpp"
 #include "cli/offline/old_rows.hpp"
 #include "flotilla/model/recorded.hpp"
+#include "state/rows/failed_timers.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -196,7 +197,10 @@ model::Interest add_effect_lines(Lines& lines, std::string_view ops, std::size_t
     const auto key = [&] { return in_quotes(op.key, bytes_max); };
     switch (op.kind) {
       case Kind::request: lines.add("request id", "{}", key()); break;
-      case Kind::end_timer: lines.add("timer", "{}", key()); break;
+      case Kind::end_timer:
+        lines.add(op.value.starts_with(static_cast<char>(state::TimerEnd::forgotten)) ? "failed timer" : "timer", "{}",
+                  key());
+        break;
       case Kind::schedule:
         lines.add("starts", "the timer {} of the command {}", key(), in_quotes(Decoder(op.value).bytes()));
         break;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "base/printable.hpp"
 #include "cli/common/bytes.hpp"
@@ -28,11 +29,17 @@ Otherwise, each argument appears as a string of its bytes. A long list is read i
   flotilla timers --command expire
   flotilla timers cancel ID...
   flotilla timers cancel --command expire
+  flotilla timers failed
+  flotilla timers retry ID...
+  flotilla timers drop --command expire
 
 `cancel` also works for a command that the program no longer has. It never cancels
-the timers of migrations or of the Redis server. A token needs the permission `administer`, both to list and to cancel.
+the timers of migrations or of the Redis server. A token needs the permission `administer` for all actions.
 
-JSON has the names id, due_us, command, typed and arguments.
+`failed` lists the timers whose commands have failed, each with its error. `retry` runs them once more, now, under new ids.
+`drop` forgets them. Both take IDs or --command.
+
+JSON has the names id, due_us, command, typed and arguments. A failed timer also has failed_us, index, code and message.
 
 Exit status: 0 done; 1 refused, or an ID has no timer; 64 wrong usage.)";
 
@@ -67,35 +74,43 @@ Bytes timer_id_of(const std::string& text) {
   return id;
 }
 
-/// Decodes the answer of a member. If the member or the cluster is too old, the error begins with `needs`, followed by
-/// the required version.
+/// Decodes the answer of a member. If the member or the cluster is too old, the error begins with `needs`.
 template <class Answer>
 Result<Answer> timers_answer(const Result<Bytes>& bytes, std::string_view needs) {
   if (!bytes && (bytes.error() == Errc::unknown_command || bytes.error() == Errc::version_unsupported))
-    return fail(bytes.error().errc(), fmt::format("{} version 1.2 or newer: {}", needs, bytes.error().message()));
+    return fail(bytes.error().errc(), fmt::format("{} or newer: {}", needs, bytes.error().message()));
   if (!bytes) return fail(bytes.error());
   Answer answer;
   if (decode_value(*bytes, answer)) return answer;
   return fail(Errc::version_unsupported, "this program does not understand the answer of the member; update it");
 }
 
-std::optional<std::string> typed_timer_arguments(const detail::Timer& timer, const state::TimerPage& page) {
+/// Returns the parameters of the timer's command as a tuple, or an empty text if it is not typed.
+std::string parameters_in(const state::TimerPage& page, const detail::Timer& timer) {
   const auto types = page.parameter_types.find(timer.command);
-  if (types == page.parameter_types.end() || types->second.size() != timer.args.size()) return std::nullopt;
+  return types == page.parameter_types.end() ? "" : fmt::format("tuple({})", fmt::join(types->second, ","));
+}
+
+std::optional<std::string> typed_timer_arguments(const detail::Timer& timer, std::string_view parameters) {
+  const auto types = detail::TypeTree::parse(parameters);
+  if (!types || types->parts.size() != timer.args.size()) return std::nullopt;
   std::vector<std::string> arguments;
   for (std::size_t at = 0; at < timer.args.size(); ++at) {
-    const auto type = detail::TypeTree::parse(types->second[at]);
-    const auto argument = type ? detail::json_of_value(*type, timer.args[at]) : std::nullopt;
+    const auto argument = detail::json_of_value(types->parts[at], timer.args[at]);
     if (!argument) return std::nullopt;
     arguments.push_back(*argument);
   }
   return list(arguments, without_controls);
 }
 
-std::string timer_line(const detail::Timer& timer, const state::TimerPage& page, bool as_json) {
-  const auto typed = typed_timer_arguments(timer, page);
+std::uint64_t microseconds_of(LogTime time) {
+  return static_cast<std::uint64_t>(time.time_since_epoch().count());
+}
+
+std::string timer_line(const detail::Timer& timer, std::string_view parameters, bool as_json) {
+  const auto typed = typed_timer_arguments(timer, parameters);
   const std::string arguments = typed ? *typed : list(timer.args, json_bytes);
-  const auto due = static_cast<std::uint64_t>(timer.time.time_since_epoch().count());
+  const std::uint64_t due = microseconds_of(timer.time);
   if (!as_json)
     return fmt::format("{}  {}  {}  {}", timer_id_text(timer.id), time_text(due), printable(timer.command), arguments);
   return object({{"id", json_text(timer_id_text(timer.id))},
@@ -105,6 +120,78 @@ std::string timer_line(const detail::Timer& timer, const state::TimerPage& page,
                  {"arguments", arguments}});
 }
 
+std::string failed_timer_lines(const detail::FailedTimer& failed, bool as_json) {
+  std::string line = timer_line(failed.timer, failed.parameters, as_json);
+  const std::uint64_t time = microseconds_of(failed.failed_at);
+  if (!as_json)
+    return fmt::format("{}\n  failed at {}, in entry {}: {}\n", line, time_text(time), failed.index,
+                       printable(failed.message));
+  line.back() = ',';
+  return line +
+         object({{"failed_us", json(time)},
+                 {"index", json(failed.index)},
+                 {"code", json(std::uint64_t{failed.code})},
+                 {"message", json_bytes(failed.message)}})
+             .substr(1) +
+         "\n";
+}
+
+/// Returns all pages as one, with the revision of the first. They have at most 16 MiB.
+Result<detail::FailedTimerPage> fetch_failed_timers(Client& client, const std::string& command) {
+  detail::FailedTimerPage all;
+  do {
+    const auto answer =
+        client.query(detail::failed_timers_query, {command, all.next}, {.consistency = Consistency::linearizable});
+    const auto page = timers_answer<detail::FailedTimerPage>(answer.map([](const auto& found) { return found.value; }),
+                                                             "failed timers are kept only by members of version 1.3");
+    if (!page) return page;
+    if (all.next.empty()) all.revision = page->revision;
+    all.timers.insert(all.timers.end(), page->timers.begin(), page->timers.end());
+    all.next = page->next;
+  } while (!all.next.empty());
+  return all;
+}
+
+int list_failed_timers(Client& client, const TimerArguments& args) {
+  const auto failed = fetch_failed_timers(client, args.command);
+  if (!failed) return refuse(failed.error());
+  for (const detail::FailedTimer& one : failed->timers) print(stdout, failed_timer_lines(one, args.json));
+  if (failed->timers.empty() && !args.json) print(stderr, "No failed timer is kept.\n");
+  return Exit::done;
+}
+
+/// Makes one call, and updates the revision that the next retry must name.
+Result<void> retry_or_drop(Client& client, const detail::FailedTimer& failed, bool retries, std::uint64_t& revision) {
+  const std::vector<std::string> call_args =
+      retries ? std::vector{std::string(state::retry_action), std::to_string(revision), encode_value(failed)}
+              : std::vector{std::string(state::drop_action), failed.timer.id};
+  return timers_answer<std::uint64_t>(
+             client.command_until_known(state::failed_timers_command, call_args, {}, cancel_timers_timeout),
+             "timers can be retried and dropped only once every voter runs version 1.3")
+      .map([&](std::uint64_t newer) { revision = newer; });
+}
+
+int retry_or_drop_timers(Client& client, const TimerArguments& args) {
+  auto failed = fetch_failed_timers(client, args.command);
+  if (!failed) return refuse(failed.error());
+  const bool retries = args.action == "retry";
+  std::set<std::string> missing(args.ids.begin(), args.ids.end());
+  std::size_t count = 0;
+  Result<void> done;
+  for (auto one = failed->timers.begin(); done && one != failed->timers.end(); ++one) {
+    if (!args.ids.empty() && missing.erase(timer_id_text(one->timer.id)) == 0) continue;
+    done = retry_or_drop(client, *one, retries, failed->revision);
+    if (done) ++count;
+  }
+  if (done || count > 0)
+    print(stdout,
+          fmt::format("{} {} {}.\n", retries ? "Restarted" : "Dropped", count, count == 1 ? "timer" : "timers"));
+  if (!done) return refuse(done.error());
+  for (const std::string& id : missing)
+    print(stderr, fmt::format("There is no failed timer {}. It may have been retried or dropped.\n", id));
+  return missing.empty() ? Exit::done : Exit::refused;
+}
+
 int list_waiting_timers(Client& client, const TimerArguments& args) {
   bool has_any = false;
   Bytes after;
@@ -112,16 +199,20 @@ int list_waiting_timers(Client& client, const TimerArguments& args) {
     const auto answer =
         client.query(state::timers_query, {args.command, after}, {.consistency = Consistency::linearizable});
     const auto page = timers_answer<state::TimerPage>(answer.map([](const auto& found) { return found.value; }),
-                                                      "timers are listed only by a member of");
+                                                      "timers are listed only by a member of version 1.2");
     if (!page) return refuse(page.error());
     std::string lines;
-    for (const detail::Timer& timer : page->timers) lines += timer_line(timer, *page, args.json) + "\n";
+    for (const detail::Timer& timer : page->timers)
+      lines += timer_line(timer, parameters_in(*page, timer), args.json) + "\n";
     print(stdout, lines);
     has_any = has_any || !lines.empty();
     after = page->next;
   } while (!after.empty());
   if (!has_any && !args.json)
     print(stderr, args.command.empty() ? "No timer is waiting.\n" : "No timer of this command is waiting.\n");
+  if (const auto failed = args.json ? detail::FailedTimerPage() : fetch_failed_timers(client, args.command);
+      failed && !failed->timers.empty())
+    print(stderr, "Some timers have failed. `flotilla timers failed` lists them.\n");
   return Exit::done;
 }
 
@@ -130,7 +221,7 @@ Result<void> cancel_timers_once(Client& client, const std::vector<std::string>& 
                                 state::CancelledTimers& total) {
   const auto cancelled = timers_answer<state::CancelledTimers>(
       client.command_until_known(state::cancel_timers_command, call_args, {}, cancel_timers_timeout),
-      "timers can be cancelled only once every voter runs");
+      "timers can be cancelled only once every voter runs version 1.2");
   if (!cancelled) return fail(cancelled.error());
   total.count += cancelled->count;
   total.missing.insert(total.missing.end(), cancelled->missing.begin(), cancelled->missing.end());
@@ -167,10 +258,12 @@ int cancel_waiting_timers(Client& client, const TimerArguments& args) {
 }
 
 std::string timers_usage_error(const TimerArguments& args) {
-  if (args.action == "list") return args.ids.empty() ? "" : "only `cancel` takes an ID";
-  if (args.action != "cancel") return "ACTION must be list or cancel";
-  if (args.json) return "only `list` takes --json";
-  if (args.ids.empty() == args.command.empty()) return "`cancel` takes either IDs or --command";
+  if (args.action == "list" || args.action == "failed")
+    return args.ids.empty() ? "" : "only `cancel`, `retry` and `drop` take an ID";
+  if (args.action != "cancel" && args.action != "retry" && args.action != "drop")
+    return "ACTION must be list, cancel, failed, retry or drop";
+  if (args.json) return "only `list` and `failed` take --json";
+  if (args.ids.empty() == args.command.empty()) return fmt::format("`{}` takes either IDs or --command", args.action);
   const auto wrong = std::ranges::find_if_not(args.ids, is_timer_id_text);
   return wrong == args.ids.end() ? "" : in_quotes(*wrong) + " is not an ID as `flotilla timers` prints them";
 }
@@ -182,18 +275,20 @@ int run_timers(const TimerArguments& args) {
   }
   auto client = connect(args.connection);
   if (!client) return refuse(client.error());
-  return args.action == "list" ? list_waiting_timers(*client, args) : cancel_waiting_timers(*client, args);
+  if (args.action == "list") return list_waiting_timers(*client, args);
+  if (args.action == "failed") return list_failed_timers(*client, args);
+  return args.action == "cancel" ? cancel_waiting_timers(*client, args) : retry_or_drop_timers(*client, args);
 }
 
 }  // namespace
 
 void add_timers(Program& program) {
-  auto [subcommand, args] =
-      program.add<TimerArguments>("timers", "list or cancel waiting timers", timers_details, run_timers);
-  subcommand.add_option("ACTION", args.action, "list or cancel. Default: list");
-  subcommand.add_option("ID", args.ids, "with `cancel`: the timers");
+  auto [subcommand, args] = program.add<TimerArguments>(
+      "timers", "list or cancel waiting timers, and retry failed ones", timers_details, run_timers);
+  subcommand.add_option("ACTION", args.action, "list, cancel, failed, retry or drop. Default: list");
+  subcommand.add_option("ID", args.ids, "with `cancel`, `retry` or `drop`: the timers");
   subcommand.add_option("--command", args.command, "all timers of this command, and no others")->option_text("NAME");
-  subcommand.add_flag("--json", args.json, "with `list`: print one JSON object per line");
+  subcommand.add_flag("--json", args.json, "with `list` or `failed`: print one JSON object per line");
   add_connection(subcommand, args.connection);
 }
 

@@ -20,6 +20,11 @@ inline BuiltInQuery built_in_query(std::string_view name) {
       return args.expect(2).map([&] { return encode_value(state::timer_page(txn, args[0], args[1], db.commands())); });
     };
   }
+  if (name == detail::failed_timers_query) {
+    return [](const detail::DbImpl&, const ReadTxn& txn, const Args& args) -> Result<Bytes> {
+      return args.expect(2).map([&] { return encode_value(state::failed_timer_page(txn, args[0], args[1])); });
+    };
+  }
   if (name == state::correction_types_query) {
     return [](const detail::DbImpl& db, const ReadTxn& txn, const Args& args) -> Result<Bytes> {
       return args.expect(1).and_then([&] { return state::correction_types(txn, db.declarations(), args[0]); });

@@ -50,6 +50,10 @@ Status Reporting::status() const {
   status.oldest_reader_age = store.oldest_reader_age();
   status.pinned_bytes = store.pinned_bytes();
   status.old_versions = store.old_versions(status.first_index);
+  if (const auto failed = store.failed_timers()) {
+    for (const auto& [command, count] : failed->by_command) status.failed_timers.push_back({command, count});
+    status.discarded_timers = failed->discarded;
+  }
   status.steps = store.steps();
   // A failed migration step is reported only once a checkpoint includes the failure. An operator may react by starting
   // a corrected program at once, which could not replay the failed entry.

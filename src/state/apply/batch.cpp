@@ -24,6 +24,7 @@
 #include "state/lmdb/space.hpp"
 #include "state/lmdb/writes.hpp"
 #include "state/rows/caveats.hpp"
+#include "state/rows/failed_timers.hpp"
 #include "state/rows/rows.hpp"
 #include "state/rows/timers.hpp"
 #include "state/tables/references.hpp"
@@ -307,6 +308,9 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
   if (!ending->result && parts_.effects != nullptr) parts_.effects->truncate(effects_before);
   if (const int code = payload.request.is_timer() && ending->is_early ? keep_timer() : 0; code != 0)
     return fail(lmdb::error_of(code, "keep a timer"));
+  if (payload.request.is_timer() && !ending->result && !ending->is_early) {
+    if (auto kept = keep_failed_timer(entry, ending->result.error()); !kept) return fail(kept.error());
+  }
   const std::string& caveat = state_.findings().caveat;
   if (is_named(payload) && (ending->result || !leaves_request_open(payload, ending->result.error()))) {
     int code =
@@ -366,6 +370,19 @@ int Batch::keep_timer() {
   if (parts_.effects != nullptr) parts_.effects->truncate(effects_before_timer_);
   parts_.deferred_work.early_timers.emplace(timer.request.id);
   return rows().put(timer_key(timer.request.id), encode_content(timer.name, timer.args));
+}
+
+/// Keeps the timer of this entry for an operator. Migration steps report their own failures, and restart their timers.
+Result<void> Batch::keep_failed_timer(const raft::Entry& entry, const Error& error) {
+  const CommandPayload& timer = parts_.command;
+  const Programs& programs = parts_.voter_shapes.programs();
+  if (!programs.are_all_upgraded() || is_schema_command(timer.name)) return {};
+  const auto typed = programs.own().parameters.find(timer.name);
+  const std::string_view parameters = typed == programs.own().parameters.end() ? std::string_view() : typed->second;
+  if (parts_.effects != nullptr) parts_.effects->truncate(effects_before_timer_);
+  return state_.keep_failed_timer(
+      timer.request.id, encode(TimerFailure{time_of(entry), entry.index, static_cast<std::uint16_t>(error.errc()),
+                                            error.message(), parameters, encode_content(timer.name, timer.args)}));
 }
 
 /// Remembers a change of the version that the log uses.
@@ -515,6 +532,7 @@ Result<void> Batch::write_rows() {
                                                    applied_.configuration_index, applied_.digest}));
   }
   if (code == 0 && (timer_ended_ || state_.timers_changed())) code = first_due(rows, applied_.next_timer);
+  if (code == 0 && state_.failed_timers_changed()) code = count_failed_timers(rows, applied_.failed_timers);
   if (code == 0 && configuration_changed_) {
     code = rows.put(configuration_key, raft::encode(applied_.configuration));
   }

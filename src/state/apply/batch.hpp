@@ -129,6 +129,7 @@ class Batch {
   void hash_result();
   int end_timer(std::string_view id);
   int keep_timer();
+  Result<void> keep_failed_timer(const raft::Entry& entry, const Error& error);
   void note_version(std::string_view command, const VersionInUse& newest);
   Result<std::optional<Ending>> ended_before(const raft::Entry& entry) const;
   Result<Ending> call(const CommandFn& command, const raft::Entry& entry);
@@ -142,6 +143,7 @@ class Batch {
   Result<BatchStep> redo_call(const raft::Entry& entry, const RedoRecord& record);
   Result<BatchStep> redo(const raft::Entry& entry, EffectRecord record);
   Result<void> redo(const raft::Entry& entry, const EffectOp& op);
+  Result<void> redo_end_of_timer(const raft::Entry& entry, const EffectOp& op);
 
   Result<void> write_rows();
   Result<BatchStep> commit();

@@ -9,6 +9,7 @@
 #include "base/command_label.hpp"
 #include "state/apply/batch.hpp"
 #include "state/rows/caveats.hpp"
+#include "state/rows/failed_timers.hpp"
 #include "state/rows/timers.hpp"
 
 namespace flotilla::state {
@@ -93,10 +94,7 @@ Result<void> Batch::redo(const raft::Entry& entry, const EffectOp& op) {
       if (!is_sound_timer(timer_key(op.key), op.value)) break;
       return state_.store_timer(op.key, op.value);
     case EffectOp::Kind::cancel: return state_.cancel(op.key).map(ignore_result);
-    case EffectOp::Kind::end_timer:
-      if (op.key.size() > request_id_bytes_max) break;
-      timer_ended_ = true;
-      return row_written(rows().remove(timer_key(op.key)));
+    case EffectOp::Kind::end_timer: return redo_end_of_timer(entry, op);
     case EffectOp::Kind::schema: {
       auto stored = decode_stored_table(op.value);
       if (!stored || !is_table_name(op.key)) break;
@@ -116,6 +114,17 @@ Result<void> Batch::redo(const raft::Entry& entry, const EffectOp& op) {
     case EffectOp::Kind::session: return apply_session(original());
   }
   return record_mismatch(entry);
+}
+
+Result<void> Batch::redo_end_of_timer(const raft::Entry& entry, const EffectOp& op) {
+  if (op.key.size() > request_id_bytes_max) return record_mismatch(entry);
+  if (op.value.starts_with(static_cast<char>(TimerEnd::forgotten))) return state_.forget_failed_timer(op.key);
+  timer_ended_ = true;
+  if (auto removed = row_written(rows().remove(timer_key(op.key))); !removed || op.value.empty()) return removed;
+  const std::string_view failure = op.value.substr(1);
+  if (op.value[0] != static_cast<char>(TimerEnd::failed) || !decode_timer_failure(failure))
+    return record_mismatch(entry);
+  return state_.keep_failed_timer(op.key, failure);
 }
 
 }  // namespace flotilla::state

@@ -223,7 +223,16 @@ std::shared_ptr<const Nodes> StateMachine::nodes() const {
   return nodes_;
 }
 
+std::shared_ptr<const FailedTimerCounts> StateMachine::failed_timers() const {
+  const std::lock_guard lock(nodes_mutex_);
+  return failed_timers_;
+}
+
 void StateMachine::publish_applied() {
+  if (failed_timers_ != applied_.failed_timers) {  // only this thread writes it
+    const std::lock_guard lock(nodes_mutex_);
+    failed_timers_ = applied_.failed_timers;
+  }
   next_timer_.store(applied_.next_timer, std::memory_order_relaxed);
   // After a compaction, the expiry is unknown until the next entry. The requests are the same, so keep the old value.
   if (requests_.next_expiry() != 0) next_expiry_.store(requests_.next_expiry(), std::memory_order_relaxed);

@@ -82,6 +82,8 @@ class StateMachine {
   std::optional<RunningCommandName> running() const;
   /// See Store::nodes(). Thread: any.
   std::shared_ptr<const Nodes> nodes() const;
+  /// See Applied::failed_timers. Thread: any.
+  std::shared_ptr<const FailedTimerCounts> failed_timers() const;
 
  private:
   Result<void> apply_without_exceptions(Database& database, std::span<const raft::Entry> entries,
@@ -107,7 +109,8 @@ class StateMachine {
   VoterShapes voter_shapes_;
   Requests requests_;
   mutable std::mutex nodes_mutex_;
-  std::shared_ptr<const Nodes> nodes_;  // guarded by nodes_mutex_; as of the last commit
+  std::shared_ptr<const Nodes> nodes_;                      // guarded by nodes_mutex_; as of the last commit
+  std::shared_ptr<const FailedTimerCounts> failed_timers_;  // likewise
   NodeId self_;
   Voting voting_;  ///< as of the last commit
   OwnVotes votes_;

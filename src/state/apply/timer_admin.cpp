@@ -7,6 +7,9 @@
 #include <fmt/format.h>
 
 #include "flotilla/encoding.hpp"
+#include "state/rows/failed_timers.hpp"
+#include "state/txn/database.hpp"
+#include "state/txn/write_txn_state.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -75,7 +78,59 @@ Result<Bytes> cancel_timers(WriteTxn& txn, const Args& args) {
   return encode_value(cancelled);
 }
 
+/// Fails if a voter would give the arguments another meaning than they had when the timer failed.
+Result<void> check_same_meaning(const detail::FailedTimer& failed, const Programs& voters) {
+  if (failed.parameters.empty()) return {};
+  ProgramNotes earlier;
+  earlier.parameters[failed.timer.command] = failed.parameters;
+  for (const ProgramNotes& voter : voters.known()) {
+    if (const auto why = compare_parameters(earlier, voter, failed.timer.command).conflict) {
+      return fail(Errc::invalid_argument,
+                  fmt::format("since the timer failed, {}. Call the command yourself, and drop the timer", *why));
+    }
+  }
+  return {};
+}
+
+/// The timer comes from the arguments, because members need not have its row. The revision shows that it is still failed.
+Result<void> start_again(WriteTxn& txn, detail::WriteTxnState& state, std::string_view listed_revision,
+                         const detail::FailedTimer& failed) {
+  std::uint64_t revision = 0;
+  if (const int code = read_failed_timers_revision(Rows(state.pairs(), state.reserved()), revision); code != 0)
+    state.fault(code, "read the revision of the failed timers");
+  if (listed_revision != std::to_string(revision))
+    return fail(Errc::command_failed,
+                "another call has retried or dropped timers since this one listed them. Repeat it");
+  if (auto same = check_same_meaning(failed, *state.program().voters); !same) return same;
+  const std::vector<std::string_view> args(failed.timer.args.begin(), failed.timer.args.end());
+  txn.schedule(txn.time(), failed.timer.command, args);
+  return {};
+}
+
+/// Returns the new revision.
+Result<Bytes> retry_or_drop(WriteTxn& txn, const Args& args) {
+  detail::WriteTxnState& state = *detail::running_command.state;
+  detail::FailedTimer failed;
+  const bool retries = args.size() == 3 && args[0] == retry_action && decode_value(args[2], failed);
+  if (args.size() == 2 && args[0] == drop_action) failed.timer.id = args[1];
+  if (failed.timer.id.size() != timer_id_bytes || (args[0] == retry_action && !retries))
+    return fail(Errc::invalid_argument, "use `flotilla timers retry` or `flotilla timers drop`");
+  return (retries ? start_again(txn, state, args[1], failed) : Result<void>())
+      .and_then([&] { return state.forget_failed_timer(failed.timer.id); })
+      .map([&] { return encode_value(txn.index().value); });
+}
+
 }  // namespace
+
+detail::FailedTimerPage failed_timer_page(const ReadTxn& txn, std::string_view command, std::string_view after) {
+  detail::ReadTxnState& state = detail::ReadTxnState::of(txn);
+  if (state.query() != nullptr) state.query()->read_unreported();
+  detail::FailedTimerPage page;
+  const int code =
+      list_failed_timers(Rows(state.pairs(), state.database().environment().reserved()), command, after, page);
+  if (code != 0) state.fault(code, "list the failed timers");
+  return page;
+}
 
 TimerPage timer_page(const ReadTxn& txn, std::string_view command, std::string_view after,
                      const std::vector<CommandInfo>& program) {
@@ -91,11 +146,13 @@ TimerPage timer_page(const ReadTxn& txn, std::string_view command, std::string_v
   return page;
 }
 
-Commands with_timer_cancellation(Commands commands) {
+Commands with_timer_commands(Commands commands) {
   std::size_t count = 0;
   for (const auto& [name, versions] : commands.all()) count += versions.size();
   if (count < Commands::commands_max && !commands.all().contains(cancel_timers_command))
     commands.add_removing(std::string(cancel_timers_command), cancel_timers);
+  if (count + 1 < Commands::commands_max && !commands.all().contains(failed_timers_command))
+    commands.add_removing(std::string(failed_timers_command), retry_or_drop);
   return commands;
 }
 

@@ -1,5 +1,5 @@
-// What `flotilla timers` runs on a member: a query that lists timers, and a command that cancels them.
-// FORMAT.md#cancelling-timers describes the command.
+// What `flotilla timers` runs on a member: queries that list timers, and commands that cancel, retry and drop them.
+// FORMAT.md#cancelling-timers and FORMAT.md#failed-timers describe the commands.
 #pragma once
 
 #include <cstddef>
@@ -10,7 +10,9 @@
 #include <vector>
 
 #include "flotilla/command.hpp"
+#include "flotilla/detail/failed_timer.hpp"
 #include "flotilla/txn.hpp"
+#include "state/rows/timers.hpp"
 
 namespace flotilla::state {
 
@@ -18,7 +20,9 @@ inline constexpr std::string_view timers_query = "__timers";
 inline constexpr std::string_view cancel_timers_command = "__cancel_timers";
 inline constexpr std::string_view cancel_by_ids = "ids";
 inline constexpr std::string_view cancel_by_command = "command";
-inline constexpr std::size_t timer_id_bytes = 24;
+inline constexpr std::string_view failed_timers_command = "__failed_timers";
+inline constexpr std::string_view retry_action = "retry";
+inline constexpr std::string_view drop_action = "drop";
 
 // Clients decode the next two structures, so their fields keep this order.
 
@@ -39,8 +43,10 @@ struct CancelledTimers {
 TimerPage timer_page(const ReadTxn& txn, std::string_view command, std::string_view after,
                      const std::vector<CommandInfo>& program);
 
-/// Adds the command that cancels timers, unless the program already uses its name or has the maximum number of
-/// commands.
-Commands with_timer_cancellation(Commands commands);
+/// The same for the timers that have failed.
+detail::FailedTimerPage failed_timer_page(const ReadTxn& txn, std::string_view command, std::string_view after);
+
+/// Adds the two commands. Each is left out if the program already uses its name or has the maximum number of commands.
+Commands with_timer_commands(Commands commands);
 
 }  // namespace flotilla::state

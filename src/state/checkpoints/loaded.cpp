@@ -12,6 +12,7 @@
 #include "state/checkpoints/new_checkpoint.hpp"
 #include "state/copies/content.hpp"
 #include "state/lmdb/lmdb.hpp"
+#include "state/rows/failed_timers.hpp"
 #include "state/rows/rows.hpp"
 #include "state/rows/timers.hpp"
 
@@ -107,6 +108,7 @@ Result<Loaded> load_rows(std::shared_ptr<Environment> env, unsigned readers_max)
   if (!loaded.sessions.load(rows, code, is_intact)) return fail(Errc::damaged, "a session row is malformed");
   if (!is_intact) env->record_damage(check_checksums({reserved_table}).error());
   if (code == 0) code = first_due(rows, loaded.applied.next_timer);
+  if (code == 0) code = count_failed_timers(rows, loaded.applied.failed_timers);
   if (code != 0) return fail(lmdb::error_of(code, "read the sessions and timers"));
   auto catalog = load_tables(txn->get(), rows);
   if (!catalog) return fail(catalog.error());

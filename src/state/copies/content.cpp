@@ -363,7 +363,7 @@ void Walk::take_row(std::uint64_t number, const StoredRow& row, const Place& in)
   if (!row.is_intact()) content_.damaged_tables = {reserved_table};
   // There may be many of these rows, and nothing here needs them.
   if (key.starts_with(session_prefix) || key.starts_with(request_prefix) || key.starts_with(expiry_prefix) ||
-      key.starts_with(caveat_prefix) || key.starts_with(timer_prefix))
+      key.starts_with(caveat_prefix) || key.starts_with(timer_prefix) || key.starts_with(failed_timer_prefix))
     return;
   rows_.emplace(key, row.value());
 }

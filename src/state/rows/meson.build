@@ -1,1 +1,2 @@
-state_sources += files('caveats.cpp', 'checksums.cpp', 'requests.cpp', 'rows.cpp', 'sessions.cpp', 'timers.cpp', 'voter_shapes.cpp')
+state_sources += files('caveats.cpp', 'checksums.cpp', 'failed_timers.cpp', 'requests.cpp', 'rows.cpp', 'sessions.cpp',
+  'timers.cpp', 'voter_shapes.cpp')

@@ -40,6 +40,8 @@ inline constexpr std::string_view request_prefix = "request/";
 inline constexpr std::string_view expiry_prefix = "expiry/";
 inline constexpr std::string_view caveat_prefix = "caveat/";
 inline constexpr std::string_view timer_prefix = "timer/";
+inline constexpr std::string_view failed_timer_prefix = "failed/";
+inline constexpr std::string_view failed_timers_revision_key = "failed revision";
 inline constexpr std::string_view schema_prefix = "schema/";
 
 std::string table_key(std::string_view name);

@@ -12,7 +12,7 @@ constexpr std::size_t due_max = 1024;
 constexpr std::size_t due_bytes_max = 4u << 20;
 /// Many timers may have to wait for their command, so this limits how long one search takes.
 constexpr std::size_t skipped_max = 10'000;
-constexpr std::size_t timer_key_bytes = timer_prefix.size() + 3 * sizeof(std::uint64_t);
+constexpr std::size_t timer_key_bytes = timer_prefix.size() + timer_id_bytes;
 
 /// Calls visit(StoredRow) for the timers from this key on, until it returns false. Returns lmdb::wrong_row if it meets a
 /// damaged one. If the prefix of a key has changed, the timers seem to begin after that row or to end before it.

@@ -18,6 +18,8 @@
 
 namespace flotilla::state {
 
+inline constexpr std::size_t timer_id_bytes = 24;
+
 /// The key of the row is timer_prefix, then the id.
 std::string timer_key(std::string_view id);
 /// The log time at which a timer is due; 0 if the id is malformed.

@@ -16,6 +16,7 @@
 #include "base/declarations.hpp"
 #include "flotilla/command.hpp"
 #include "state/access/token_rows.hpp"
+#include "state/rows/failed_timers.hpp"
 #include "state/rows/rows.hpp"
 #include "state/rows/timers.hpp"
 #include "state/values/payload.hpp"
@@ -262,6 +263,28 @@ Result<bool> WriteTxnState::cancel(std::string_view id) {
   if (effects_ != nullptr) effects_->add(state::EffectOp::Kind::cancel, id);
   if (recorder_ != nullptr) recorder_->add(index_, time_, Operation::cancel, {}, id, {});
   return true;
+}
+
+Result<void> WriteTxnState::keep_failed_timer(std::string_view id, std::string_view failure) {
+  before_write();
+  failed_timers_changed_ = true;
+  large_value_bytes_ += failure.size() >= large_value_bytes_min ? failure.size() : 0;
+  if (const int code = state::store_failed_timer(state::Rows(txn_, reserved_), id, failure); code != 0)
+    return failed(code, "keep a failed timer");
+  const std::string value = static_cast<char>(state::TimerEnd::failed) + std::string(failure);
+  if (effects_ != nullptr) effects_->add(state::EffectOp::Kind::end_timer, id, value);
+  return {};
+}
+
+Result<void> WriteTxnState::forget_failed_timer(std::string_view id) {
+  if (fault_) return fail(*fault_);
+  before_write();
+  wrote_ = failed_timers_changed_ = true;
+  if (const int code = state::remove_failed_timer(state::Rows(txn_, reserved_), id, index_); code != 0)
+    return failed(code, "remove a failed timer");
+  const auto value = static_cast<char>(state::TimerEnd::forgotten);
+  if (effects_ != nullptr) effects_->add(state::EffectOp::Kind::end_timer, id, {&value, 1});
+  return {};
 }
 
 std::uint64_t WriteTxnState::random() noexcept {

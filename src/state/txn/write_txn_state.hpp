@@ -148,6 +148,11 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   Result<void> store_timer(std::string_view id, std::string_view content);
   /// Returns whether the timer existed.
   Result<bool> cancel(std::string_view id);
+  /// Stores an encoded TimerFailure, and records that as the end of the timer. It needs no running command, and no digest
+  /// covers it or the next function.
+  Result<void> keep_failed_timer(std::string_view id, std::string_view failure);
+  Result<void> forget_failed_timer(std::string_view id);
+  bool failed_timers_changed() const noexcept { return failed_timers_changed_; }
   /// Whether this transaction may have changed when the first timer is due.
   bool timers_changed() const noexcept { return timers_changed_; }
   /// Sum of the sizes of the values that were put and need pages of their own.
@@ -218,6 +223,7 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   Index failed_step_;
   Program program_;
   bool timers_changed_ = false;
+  bool failed_timers_changed_ = false;
   std::uint64_t large_value_bytes_ = 0;
   std::array<std::uint64_t, tables_max + 3> table_hashes_;  ///< of the tables that commands have opened, by handle
   /// The same tables. They point into `staged_`, or into the catalog that the database has until the commit.

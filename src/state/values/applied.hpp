@@ -29,6 +29,12 @@ struct Decided;
 
 inline constexpr std::uint64_t no_timer = std::numeric_limits<std::uint64_t>::max();
 
+/// See rows/failed_timers.hpp.
+struct FailedTimerCounts {
+  std::map<std::string, std::uint64_t> by_command;
+  std::uint64_t discarded = 0;  ///< to make room for these
+};
+
 /// Each LMDB transaction changes this together with the data, so the two always match.
 struct Applied {
   Index index;                        ///< the last entry that the database includes
@@ -40,6 +46,7 @@ struct Applied {
   std::shared_ptr<const VersionsInUse> versions = nullptr;  ///< nullptr: no command has ever changed its version
   std::uint64_t next_timer = no_timer;                      ///< when the first timer is due, in log time
   std::shared_ptr<const Decided> decided = nullptr;         ///< nullptr: the log has never had a decision
+  std::shared_ptr<const FailedTimerCounts> failed_timers = nullptr;  ///< nullptr: there are none
 };
 
 }  // namespace flotilla::state

@@ -3,7 +3,9 @@
 
 #include <map>
 
+#include "flotilla/model.hpp"
 #include "flotilla/testing.hpp"
+#include "state/apply/timer_admin.hpp"
 
 using namespace flotilla;
 using namespace std::chrono_literals;
@@ -53,6 +55,43 @@ std::vector<std::uint64_t> delays(const testing::Cluster& cluster) {
 }  // namespace
 
 TEST_SUITE_BEGIN("member.timers");
+
+namespace reordered {
+struct Old {
+  int from;
+  int to;
+};
+struct New {
+  int to;
+  int from;
+};
+
+template <class Transfer>
+Commands program() {
+  static constexpr Command<void(Transfer)> transfer{"transfer"};
+  Commands commands;
+  commands.add(transfer,
+               [](WriteTxn&, const Transfer&) -> Result<void> { return fail(Errc::command_failed, "closed"); });
+  commands.add(Command<void()>{"plan"}, [](WriteTxn& txn) { txn.schedule_after(0s, transfer({1, 2})); });
+  return commands;
+}
+}  // namespace reordered
+
+TEST_CASE("a failed timer is not retried if its arguments have come to mean something else") {
+  testing::Cluster cluster(reordered::program<reordered::Old>(), {.members = 1});
+  REQUIRE(cluster.command(0, "plan", {}));
+  REQUIRE(cluster.run_until([&] { return !cluster.status(0).failed_timers.empty(); }));
+  cluster.close(0);
+  cluster.set_program(0, reordered::program<reordered::New>());
+  REQUIRE(cluster.start(0));
+  REQUIRE(cluster.settle());
+  const auto page = state::failed_timer_page(cluster.read(0).value(), "", "");
+  const auto retried =
+      cluster.command(0, state::failed_timers_command, {"retry", "0", encode_value(page.timers.at(0))});
+  REQUIRE(!retried);
+  CHECK(retried.error().message().find("since the timer failed") != std::string::npos);
+  CHECK(cluster.status(0).failed_timers.size() == 1);
+}
 
 TEST_CASE("each timer runs once and not early, while members crash and lose each other") {
   for (std::uint64_t seed = 1; seed <= 2; ++seed) {

@@ -1,0 +1,34 @@
+// The answer of the query that lists failed timers. Applications must not use this.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "flotilla/txn.hpp"
+#include "flotilla/types.hpp"
+
+namespace flotilla::detail {
+
+/// Takes the name of a command and an id after which to begin. Both may be empty.
+inline constexpr std::string_view failed_timers_query = "__failed_timers";
+
+// Clients decode these structures, so their fields keep this order.
+
+struct FailedTimer {
+  Timer timer;
+  LogTime failed_at;
+  std::uint64_t index = 0;  ///< of the entry that ran it
+  std::uint16_t code = 0;   ///< an Errc
+  std::string message;
+  std::string parameters;  ///< the meanings that its command declared then, as a tuple; empty if it is not typed
+};
+
+struct FailedTimerPage {
+  std::vector<FailedTimer> timers;
+  Bytes next;                  ///< the next page begins after this id; empty if there is none
+  std::uint64_t revision = 0;  ///< changes with each retry and each drop
+};
+
+}  // namespace flotilla::detail
