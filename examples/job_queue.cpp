@@ -1,12 +1,15 @@
-// A job queue. A job is leased to one worker at a time, and returns to the queue if the lease expires.
-#include <iostream>
-#include <thread>
+// A job queue with a line protocol. A job is leased to one worker at a time, and returns to the queue if the lease expires.
+#include <sstream>
 
+#include <flotilla/asio.hpp>
+#include <flotilla/command_line.hpp>
 #include <flotilla/flotilla.hpp>
 #include <flotilla/typed.hpp>
 
 using namespace flotilla;
 using namespace std::chrono_literals;
+namespace asio = boost::asio;
+using asio::use_awaitable;
 
 using JobId = std::uint64_t;
 struct Job {
@@ -23,7 +26,7 @@ constexpr TableOf<JobId, Job> ready{"ready"};
 constexpr TableOf<JobId, Lease> leased{"leased"};
 
 constexpr Command<JobId(std::string)> submit{"submit"};
-constexpr Command<std::optional<Job>(std::chrono::milliseconds)> claim{"claim"};
+constexpr Command<Job(std::chrono::milliseconds)> claim{"claim"};
 constexpr Command<bool(JobId, int)> finish{"finish"};
 constexpr Command<void(JobId)> expire{"expire"};
 
@@ -33,9 +36,9 @@ JobId run_submit(WriteTxn& txn, const std::string& task) {
   return id;
 }
 
-std::optional<Job> run_claim(WriteTxn& txn, std::chrono::milliseconds duration) {
+Result<Job> run_claim(WriteTxn& txn, std::chrono::milliseconds duration) {
   const auto oldest = ready(txn).first();
-  if (!oldest) return std::nullopt;
+  if (!oldest) return fail(Errc::not_found, "no job is ready");  // a waiting call tries again when `ready` changes
   Job job = oldest->second;
   ++job.attempt;
   ready(txn).remove(job.id);
@@ -57,26 +60,49 @@ void run_expire(WriteTxn& txn, JobId id) {
   leased(txn).remove(id);
 }
 
-int main() {
+/// Answers "put TASK", "claim SECONDS" or "finish ID ATTEMPT". A claim waits up to 30 s for a job.
+asio::awaitable<std::string> reply_to(DB& db, std::istringstream line) {
+  std::string verb, task;
+  line >> verb >> std::ws;
+  if (verb == "put" && std::getline(line, task)) {
+    const CallOf<JobId> call = submit(task);
+    const Result<JobId> id = co_await db.async_call_until_known(call, use_awaitable);
+    co_return id ? "queued" : id.error().message();
+  }
+  if (int seconds = 0; verb == "claim" && line >> seconds) {
+    const CallOf<Job> call = claim(std::chrono::seconds(seconds));
+    const DB::WaitOptions options{.timeout = 30s};
+    const Result<Job> job = co_await db.async_call_waiting(call, use_awaitable, options);
+    if (!job) co_return job.error().message();
+    co_return std::to_string(job->id) + " " + std::to_string(job->attempt) + " " + job->task;
+  }
+  if (Job job; verb == "finish" && line >> job.id >> job.attempt) {
+    const CallOf<bool> call = finish(job.id, job.attempt);
+    const Result<bool> held = co_await db.async_call_until_known(call, use_awaitable);
+    co_return !held ? held.error().message() : *held ? "ok" : "too late";
+  }
+  co_return "unknown request";
+}
+
+asio::awaitable<void> serve(DB& db, AsioStream client) {
+  for (std::string input;;) {
+    const auto size = co_await asio::async_read_until(client, asio::dynamic_buffer(input, 1000), '\n', use_awaitable);
+    const std::string reply = co_await reply_to(db, std::istringstream(input.substr(0, size))) + "\n";
+    input.erase(0, size);
+    co_await asio::async_write(client, asio::buffer(reply), use_awaitable);
+  }
+}
+
+int main(int argc, char** argv) {
   Commands commands;
   commands.add(submit, run_submit);
   // These only move or remove jobs. They must run even if the database is full, or the queue could never drain.
   commands.add_removing(claim, run_claim).add_removing(finish, run_finish).add_removing(expire, run_expire);
-  DB db = DB::open({.data_dir = "jobs.data"}, commands).value();
-  const JobId id = db.call(submit, "resize cat.png").value();
-
-  // A worker names its claim. If the reply is lost, it asks again and gets the same lease.
-  const CallOptions named{.request_id = "alice's claim " + std::to_string(id)};
-  const Job first = db.call(claim(100ms), named).value().value();
-  std::cout << "alice claims \"" << first.task << "\", attempt " << first.attempt << "\n";
-  std::cout << "alice asks again: attempt " << db.call(claim(100ms), named).value().value().attempt << "\n";
-
-  // Alice stalls, so her lease expires and Bob gets the job.
-  std::optional<Job> second;
-  while (!(second = db.call(claim, 1min).value())) std::this_thread::sleep_for(20ms);
-  std::cout << "bob claims \"" << second->task << "\", attempt " << second->attempt << "\n";
-
-  const auto report = [&](const Job& job) { return db.call(finish, job.id, job.attempt).value() ? "ok" : "too late"; };
-  std::cout << "alice finishes: " << report(first) << "\n";
-  std::cout << "bob finishes: " << report(*second) << "\n";
+  return run_command_line(argc, argv, commands, [](DB& db) {
+    return db.streams().default_service([&db](Stream stream) {
+      AsioStream client(std::move(stream));
+      const auto executor = client.get_executor();
+      asio::co_spawn(executor, serve(db, std::move(client)), asio::detached);
+    });
+  });
 }

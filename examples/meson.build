@@ -10,7 +10,7 @@ foreach name, parts : {
   'bank_test': ['bank/test.cpp', flotilla_testing_dep],
   'indexes': ['indexes.cpp', []],
   'auction': ['auction/auction.cpp', []],
-  'job_queue': ['job_queue.cpp', []],
+  'job_queue': ['job_queue.cpp', asio_dep],
   'ledger_demo': ['ledger/main.cpp', []],
   'locks': ['locks.cpp', []],
   'scores': ['scores.cpp', asio_dep],

@@ -34,6 +34,7 @@ set(_flotilla_libdir "${prefix}/lib")
 set(flotilla_FIND_COMPONENTS static testing core)
 include("${build}/packaging/flotilla-config.cmake")
 
+set_target_properties(flotilla::pch PROPERTIES IMPORTED_GLOBAL TRUE)
 set(libraries "")
 foreach(name flotilla c static testing core core_testing)
   if(NOT TARGET flotilla::${name})

@@ -24,11 +24,12 @@ endforeach
 
 # The core and the whole library must not meet in one program, which would then have two copies of the library's state.
 # pkgconf ignores the field Conflicts, so version.h refuses both macros together.
+# -pthread defines a macro, so a header that was precompiled without it would not fit a command that also links.
 pkg = import('pkgconfig')
 pkg.generate(name: 'flotilla-core', version: version,
   description: 'An embedded, replicated, programmable database, for C++20, without its servers and SQL',
   libraries: ['-L${libdir}', '-lflotilla-core', '-pthread', iconv_dep], requires: needed_by_core,
-  extra_cflags: arithmetic_args + '-DFLOTILLA_LINKS_CORE')
+  extra_cflags: arithmetic_args + ['-pthread', '-DFLOTILLA_LINKS_CORE'])
 pkg.generate(name: 'flotilla-core-testing', version: version,
   description: 'Tests of the commands of an application of flotilla-core, in a simulated cluster',
   libraries: ['-L${libdir}', '-lflotilla-testing'], requires: 'flotilla-core')
@@ -54,7 +55,7 @@ if with_servers
 
   pkg.generate(name: 'flotilla', version: version, description: 'An embedded, replicated, programmable database, for C++20',
     libraries: [flotilla_shared, '-pthread'], libraries_private: iconv_dep, requires_private: needed,
-    extra_cflags: arithmetic_args + '-DFLOTILLA_LINKS_WHOLE')
+    extra_cflags: arithmetic_args + ['-pthread', '-DFLOTILLA_LINKS_WHOLE'])
   pkg.generate(name: 'flotilla-c', version: version, description: 'An embedded, replicated, programmable database, for C',
     libraries: ['-L${libdir}', '-lflotilla-c'], libraries_private: ['-lstdc++', '-lm'], requires_private: 'flotilla',
     extra_cflags: arithmetic_args)

@@ -264,6 +264,19 @@ struct detail::AsyncCall<R(P...)> {
   }
 };
 
+/// Implements DB::async_call_until_known() and DB::async_call_waiting(). `begin` takes a Completion.
+template <class R>
+struct detail::AsyncResult<CallOf<R>> {
+  template <class Begin, class Token>
+  static auto start(Begin begin, Token&& token) {
+    return initiate<Result<R>>(
+        [begin = std::move(begin)](auto done) {
+          begin([done](const Result<Bytes>& result) { done(CallOf<R>::result(result)); });
+        },
+        std::forward<Token>(token));
+  }
+};
+
 /// Implements DB::async_query().
 template <class R>
 struct detail::AsyncQuery<detail::QueryCall<R>> {

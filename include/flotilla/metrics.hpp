@@ -13,6 +13,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "flotilla/error.hpp"
@@ -85,6 +86,26 @@ struct Metrics {
 
   Recent last_second;       ///< the last full second
   Recent last_ten_seconds;  ///< a shorter period right after a start
+
+  /// The calls of one command, query or HTTP route. Each member runs all commands, but only the queries and routes that it is asked for.
+  struct Calls {
+    std::string kind;  ///< "command", "query" or "route"
+    std::string
+        name;  ///< as the program declares it, such as "GET /notes/{id}". Requests without a route count as "other"
+    std::uint64_t failures = 0;  ///< for a route, the answers with a status of 400 or more
+    Distribution time = {};      ///< of each call: running the function, or until the answer of a route begins
+  };
+  std::vector<Calls> calls;  ///< those that were called, sorted by kind and name
+
+  /// A call that has failed. It has no message, because that may quote the arguments.
+  struct Failure {
+    std::string kind;
+    std::string name;
+    std::chrono::milliseconds time{0};  ///< since 1970, by the clock of this machine
+    std::string error;                  ///< the name of a typed error or of an Errc, or an HTTP status
+    std::uint64_t index = 0;            ///< the log entry of a command; otherwise 0
+  };
+  std::vector<Failure> recent_failures;  ///< the last 50, the newest first
 };
 
 }  // namespace flotilla

@@ -206,6 +206,8 @@ class StreamMux {
   /// service could claim, and those that send nothing within `classify_timeout`. It therefore suits protocols whose
   /// clients may be silent at first, such as Redis with pooled connections. Errors: as for service().
   [[nodiscard]] Result<void> default_service(StreamHandler handler);
+  /// Passes on the connections that Options::hold_early_connections has held, and holds no more. Call it once all services are added.
+  void release_early_connections();
   /// Ends a service. Its open streams continue; new connections are closed. Its handler may still be running. To end a
   /// peeked service, pass any of its first bytes.
   void remove_service(Tag tag);

@@ -246,13 +246,26 @@ struct PlainRows {
   static std::string_view key_of_cursor(std::string_view cursor, const Range&) { return cursor; }
 };
 
+/// Whether `F` has a call operator whose parameter is a plain V. Unlike a trial call, this tells `auto` from `auto&&`.
+template <class F, class V, class R = std::invoke_result_t<F&, V&>>
+concept TakesCopy = requires {
+  static_cast<R (F::*)(V) const>(&F::operator());
+}
+|| requires {
+  static_cast<R (F::*)(V)>(&F::operator());
+};
+
 /// Calls the function that update() was given.
 template <class V, class F>
 void change_row(V& row, F& change) {
-  if constexpr (requires { std::function(change); }) {  // templates are not examined
-    static_assert(!std::is_invocable_v<F&, V&&>,
-                  "the function of update() must take the row by reference, or it changes a copy");
-  }
+  constexpr bool takes_copy = [] {
+    if constexpr (requires(F & function) { std::function(function); }) {
+      return std::is_invocable_v<F&, V&&>;
+    } else {
+      return TakesCopy<F, V>;
+    }
+  }();
+  static_assert(!takes_copy, "the function of update() must take the row by reference, or it changes a copy");
   static_assert(!std::is_same_v<std::invoke_result_t<F&, V&>, Result<void>>,
                 "update() would ignore the Result of its function: check the row that update() returns instead");
   change(row);

@@ -48,6 +48,9 @@ struct HttpOptions {
   /// Web origins whose pages may call this member, such as "https://shop.example.com" or "http://localhost:3000". Their
   /// requests need `Authorization: Bearer TOKEN`, also on the same machine.
   std::vector<std::string> origins = {};
+  /// Gives Options::log_sink a line of the level `info` for each request, with its route, status, time and client. It has
+  /// neither the real path nor the body, which may hold users' data.
+  bool log_requests = false;
 };
 
 /// Adds the HTTP server to the port of `db`. It ends with the database. Error: invalid_argument, if the database has no

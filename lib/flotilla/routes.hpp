@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "flotilla/command_line.hpp"
 #include "flotilla/detail/type_text.hpp"
 #include "flotilla/detail/type_tree.hpp"
 #include "flotilla/http.hpp"
@@ -315,5 +316,16 @@ namespace flotilla {
 
 /// Runs the program `flotilla` with your commands, as in command_line.hpp. Its subcommand `serve` also serves the routes.
 int run_command_line(int argc, char** argv, const Commands& commands, const web::Routes& routes);
+
+namespace detail {
+int run_with_services(int argc, char** argv, const Commands& commands, const web::Routes& routes,
+                      const StartServices& start);
+}
+
+/// Does the same, and also hosts your own services, as in command_line.hpp.
+template <std::invocable<DB&> Start>
+int run_command_line(int argc, char** argv, const Commands& commands, const web::Routes& routes, Start start) {
+  return detail::run_with_services(argc, argv, commands, routes, detail::services_of(start));
+}
 
 }  // namespace flotilla

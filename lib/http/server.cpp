@@ -8,6 +8,7 @@
 
 #include "common/access.hpp"
 #include "flotilla/detail/cause.hpp"
+#include "flotilla/detail/request_report.hpp"
 #include "flotilla/http.hpp"
 #include "http/application/visit.hpp"
 #include "http/exchange/authenticator.hpp"
@@ -57,8 +58,25 @@ struct Arrival {
   Routing routing;
   Admission::As admitted_as = Admission::As::stranger;
   model::Caller caller;
-  std::optional<Visit> visit;  ///< if the path belongs to the application
+  std::optional<Visit> visit;                   ///< if the path belongs to the application
+  std::chrono::steady_clock::time_point begun;  ///< when its first line had arrived
 };
+
+/// Counts and logs a request whose answer begins. Of what the client has sent, it uses only a method that its route has.
+void report(const Connection& connection, const Arrival& arrival, unsigned status) {
+  const auto time = std::chrono::steady_clock::now() - arrival.begun;
+  std::string route = "other";
+  if (arrival.visit && arrival.visit->endpoint != nullptr) route = arrival.visit->endpoint->name();
+  if (arrival.routing.route != nullptr)
+    route = std::string(arrival.parser.get().method_string()).append(" ").append(arrival.routing.path);
+  detail::count_request(connection.db, route, status, time);
+  if (!connection.options.log_requests) return;
+  const model::Caller& caller = arrival.visit ? arrival.visit->caller : arrival.caller;
+  detail::log_request(connection.db,
+                      fmt::format("request route={} status={} ms={:.3f} client={} caller={}", json_text(route), status,
+                                  std::chrono::duration<double, std::milli>(time).count(),
+                                  json_text(connection.client.stream().remote()), json_text(caller.name())));
+}
 
 Reply refusal(beast::status status, std::string_view why) {
   return make_reply(status, "application/json", fmt::format("{{\"error\":{}}}\n", json(why)));
@@ -103,12 +121,13 @@ asio::awaitable<void> try_to_answer(Exchange& exchange, Arrival& arrival) {
 }
 
 /// Sends an answer, and ends the connection.
-asio::awaitable<void> send_last(Connection& connection, const Request& request, Reply reply) {
+asio::awaitable<void> send_last(Connection& connection, const Arrival& arrival, Reply reply) {
+  report(connection, arrival, reply.result_int());
   AsioStream& client = connection.client;
   Watchdog& watchdog = connection.watchdog;
   boost::system::error_code error;
   auto token = asio::redirect_error(use_awaitable, error);
-  address_reply(request, connection.options, reply);
+  address_reply(arrival.parser.get(), connection.options, reply);
   reply.keep_alive(false);
   reply.prepare_payload();
   if (connection.is_head) reply.body().clear();
@@ -238,6 +257,12 @@ asio::awaitable<bool> await_request_line(Connection& connection) {
   }
   connection.is_head = arrived().starts_with("HEAD ");
   if (std::exchange(connection.speaks_http, true) || begins_request(arrived())) co_return true;
+  // The default service may be yet to come.
+  for (asio::steady_timer pause(connection.client.get_executor());
+       connection.client.stream().valid() && detail::holds_early_connections(connection.db.streams());) {
+    pause.expires_after(std::chrono::milliseconds(20));
+    co_await pause.async_wait(token);
+  }
   co_return !detail::pass_to_default_service(connection.db.streams(), connection.client.stream(), arrived());
 }
 
@@ -251,11 +276,12 @@ asio::awaitable<bool> read_request(Connection& connection, Arrival& arrival) {
   auto token = asio::redirect_error(use_awaitable, error);
   const bool has_begun = co_await await_request_line(connection);
   if (!has_begun) co_return false;
+  arrival.begun = std::chrono::steady_clock::now();
   error = co_await read_header(client, buffer, parser);
   if (!error) {
     std::optional<Reply> refused = co_await identify(connection, arrival);
     if (refused) {
-      co_await send_last(connection, parser.get(), std::move(*refused));
+      co_await send_last(connection, arrival, std::move(*refused));
       co_return false;
     }
     if (!limit_body(connection, arrival)) error = beast::error::body_limit;
@@ -278,7 +304,7 @@ asio::awaitable<bool> read_request(Connection& connection, Arrival& arrival) {
     co_return false;
   }
   Reply reply = refusal_of(arrival, error);
-  co_await send_last(connection, parser.get(), std::move(reply));
+  co_await send_last(connection, arrival, std::move(reply));
   co_return false;
 }
 
@@ -307,6 +333,7 @@ asio::awaitable<void> serve(DB& db, std::shared_ptr<Server> server, AsioStream c
                       .routing = arrival.routing,
                       .caller = arrival.caller,
                       .keep_alive = request.keep_alive()};
+    exchange.on_answer = [&connection, &arrival](unsigned status) { report(connection, arrival, status); };
     if (arrival.admitted_as == Admission::As::preflight) {
       co_await answer_preflight(exchange);
     } else if (arrival.is_malformed && !arrival.visit) {

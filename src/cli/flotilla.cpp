@@ -95,7 +95,8 @@ std::optional<std::string> find_option_without_value(const CLI::App& app, const 
   return std::nullopt;
 }
 
-int run(int count, char** words, Commands commands, const web::Routes* routes) {
+int run(int count, char** words, Commands commands, const web::Routes* routes,
+        const detail::StartServices& services = {}) {
   commands.add(model::tokens).add(model::consumers).add(model::sql);
   CLI::App app("Runs, watches and repairs members of a Flotilla cluster.", "flotilla");
   app.formatter(std::make_shared<HelpFormatter>());
@@ -106,7 +107,7 @@ int run(int count, char** words, Commands commands, const web::Routes* routes) {
       "`flotilla SUBCOMMAND --help` explains a subcommand.\n\n"
       "Exit status: 0 done; 1 refused or damaged, the output says why; 64 wrong usage.\n"
       "Any subcommand but serve exits with 74 if it cannot write its output.");
-  Program program{app, commands, routes};
+  Program program{app, commands, routes, services};
   program.group = "A cluster";
   for (const auto add : {add_serve, add_status, add_top, add_members, add_compare, add_bench}) add(program);
   program.group = "Data";
@@ -231,4 +232,13 @@ int flotilla::run_command_line(int argc, char** argv, const Commands& commands) 
 
 int flotilla::run_command_line(int argc, char** argv, const Commands& commands, const web::Routes& routes) {
   return cli::run(argc, argv, commands, &routes);
+}
+
+int flotilla::detail::run_with_services(int argc, char** argv, const Commands& commands, const StartServices& start) {
+  return cli::run(argc, argv, commands, nullptr, start);
+}
+
+int flotilla::detail::run_with_services(int argc, char** argv, const Commands& commands, const web::Routes& routes,
+                                        const StartServices& start) {
+  return cli::run(argc, argv, commands, &routes, start);
 }

@@ -236,6 +236,23 @@ void visit_fields(T& failed, Visit&& visit) {
   visit("count", failed.count);
 }
 
+template <Is<Metrics::Calls> T, class Visit>
+void visit_fields(T& calls, Visit&& visit) {
+  visit("kind", calls.kind);
+  visit("name", calls.name);
+  visit("failures", calls.failures);
+  visit("time", calls.time);
+}
+
+template <Is<Metrics::Failure> T, class Visit>
+void visit_fields(T& failure, Visit&& visit) {
+  visit("kind", failure.kind);
+  visit("name", failure.name);
+  visit("time", failure.time);
+  visit("error", failure.error);
+  visit("index", failure.index);
+}
+
 template <Is<Metrics> T, class Visit>
 void visit_fields(T& metrics, Visit&& visit) {
   visit("queue", metrics.queue);
@@ -256,6 +273,8 @@ void visit_fields(T& metrics, Visit&& visit) {
   visit("failed_calls", metrics.failed_calls);
   visit("last_second", metrics.last_second);
   visit("last_ten_seconds", metrics.last_ten_seconds);
+  visit("calls", metrics.calls);
+  visit("recent_failures", metrics.recent_failures);
 }
 
 template <Is<TableContent> T, class Visit>

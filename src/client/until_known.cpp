@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <random>
 #include <thread>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -12,17 +13,23 @@
 namespace flotilla::client {
 namespace {
 
-bool is_worth_repeating(const Error& error) {
-  return error == Errc::outcome_unknown || error == Errc::no_leader || error == Errc::timeout ||
-         error == Errc::overloaded || error == Errc::session_full;
-}
-
 /// Whether the error can be the command's own result. All attempts share one request id, so such an error also settles the outcome of
 /// the earlier ones.
 bool is_result(const Error& error) {
   if (model::is_unknown_token(error)) return false;  // the token may have been valid for an earlier attempt
   return error == Errc::command_failed || error == Errc::invalid_argument || error == Errc::not_found ||
          error == Errc::too_many_tables || error == Errc::already_applied;
+}
+
+std::chrono::milliseconds at_most_a_year(std::chrono::milliseconds span) {
+  return std::clamp<std::chrono::milliseconds>(span, {}, std::chrono::hours(24) * 365);
+}
+
+}  // namespace
+
+bool is_worth_repeating(const Error& error) {
+  return error == Errc::outcome_unknown || error == Errc::no_leader || error == Errc::timeout ||
+         error == Errc::overloaded || error == Errc::session_full;
 }
 
 /// The database stores request ids in sorted order. Ours begin with the time, so that a batch of new ones changes few pages.
@@ -32,36 +39,43 @@ std::string new_request_id() {
   return fmt::format("{:012x}{:08x}{:08x}{:08x}", now.count(), device(), device(), device());
 }
 
-}  // namespace
+Repetition::Repetition(const RepeatedCall& database, CallOptions call, std::chrono::milliseconds patience)
+    : call_(std::move(call)),
+      timeout_(at_most_a_year(call_.timeout.value_or(database.timeout))),
+      deadline_(std::chrono::steady_clock::now() + at_most_a_year(patience)) {
+  using namespace std::chrono_literals;
+  // The database must remember the request for longer than any attempt can be on its way.
+  const auto wanted = call_.request_memory.value_or(call_.request_id.empty() ? 0ms : database.request_memory);
+  call_.request_memory = std::max<std::chrono::milliseconds>(wanted, at_most_a_year(patience) + timeout_ + 1min);
+  if (call_.request_id.empty()) call_.request_id = new_request_id();
+  call_.timeout = timeout_;
+}
+
+std::optional<std::chrono::milliseconds> Repetition::pause_after(const Result<Bytes>& attempt) {
+  using namespace std::chrono_literals;
+  if (attempt || !is_worth_repeating(attempt.error())) return std::nullopt;
+  may_take_effect_ = may_take_effect_ || attempt.error() == Errc::outcome_unknown;
+  const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline_ - std::chrono::steady_clock::now());
+  if (left <= pause_) return std::nullopt;
+  call_.timeout = std::min(left - pause_, timeout_);
+  return std::exchange(pause_, std::min(2 * pause_, 500ms));
+}
+
+Result<Bytes> Repetition::conclude(Result<Bytes> last) const {
+  if (last || is_result(last.error()) || !may_take_effect_) return last;
+  return fail(Errc::outcome_unknown,
+              fmt::format("the command may still take effect. To find out, repeat it with the request id "
+                          "{}. The last attempt ended with: {}",
+                          in_quotes(call_.request_id, 255), last.error().message()),
+              last.error());
+}
 
 Result<Bytes> until_known(const RepeatedCall& database, CallOptions call, std::chrono::milliseconds patience) {
-  using namespace std::chrono_literals;
-  using std::chrono::milliseconds;
-  const auto limited = [](milliseconds span) { return std::clamp<milliseconds>(span, 0ms, 24h * 365); };
-  const milliseconds timeout = limited(call.timeout.value_or(database.timeout));
-  const auto deadline = std::chrono::steady_clock::now() + limited(patience);
-  const auto left = [&] { return std::chrono::ceil<milliseconds>(deadline - std::chrono::steady_clock::now()); };
-  // The database must remember the request for longer than any attempt can be on its way.
-  const milliseconds wanted = call.request_memory.value_or(call.request_id.empty() ? 0ms : database.request_memory);
-  call.request_memory = std::max<milliseconds>(wanted, limited(patience) + timeout + 1min);
-  if (call.request_id.empty()) call.request_id = new_request_id();
-  call.timeout = timeout;
-  bool may_take_effect = false;
-  for (milliseconds pause = 5ms;; pause = std::min(2 * pause, 500ms)) {
-    Result<Bytes> result = database.attempt(call);
-    if (result || is_result(result.error())) return result;
-    may_take_effect = may_take_effect || result.error() == Errc::outcome_unknown;
-    if (is_worth_repeating(result.error()) && left() > pause) {
-      std::this_thread::sleep_for(pause);
-      call.timeout = std::clamp(left(), 0ms, timeout);
-      continue;
-    }
-    if (!may_take_effect) return result;
-    return fail(Errc::outcome_unknown,
-                fmt::format("the command may still take effect. To find out, repeat it with the request id "
-                            "{}. The last attempt ended with: {}",
-                            in_quotes(call.request_id, 255), result.error().message()),
-                result.error());
+  for (Repetition repetition(database, std::move(call), patience);;) {
+    Result<Bytes> result = database.attempt(repetition.call());
+    const auto pause = repetition.pause_after(result);
+    if (!pause) return repetition.conclude(std::move(result));
+    std::this_thread::sleep_for(*pause);
   }
 }
 

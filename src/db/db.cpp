@@ -13,6 +13,8 @@
 #include "client/until_known.hpp"
 #include "db/db_impl.hpp"
 #include "db/queries/live_queries.hpp"
+#include "db/queries/repeated_calls.hpp"
+#include "db/queries/waiting_calls.hpp"
 #include "db/unsent_backup.hpp"
 #include "flotilla/client.hpp"
 #include "flotilla/detail/confirmation.hpp"
@@ -117,6 +119,27 @@ Result<Bytes> DB::command_until_known(std::string_view name, const std::vector<s
   const auto attempt = [&](const CallOptions& options) { return command(name, args, options).get(); };
   return client::until_known({attempt, impl_->options().command_timeout, impl_->options().request_memory},
                              std::move(call), patience);
+}
+
+void DB::command_until_known(std::string_view name, std::vector<std::string> args, Completion done, CallOptions call,
+                             std::chrono::milliseconds patience) {
+  if (!impl_) return done(fail(moved_from()));
+  impl_->repeated_calls().start({std::string(name), std::move(args), std::move(done)}, std::move(call), patience);
+}
+
+void DB::command_waiting(std::string_view name, std::vector<std::string> args, Completion done,
+                         const WaitOptions& options) {
+  if (!impl_) return done(fail(moved_from()));
+  impl_->waiting_calls().add(std::string(name), std::move(args), std::move(done), options);
+}
+
+Result<Bytes> DB::command_waiting(std::string_view name, std::vector<std::string> args, const WaitOptions& options) {
+  if (impl_ && !impl_->forked() && impl_->would_block_itself()) return fail(Error(Errc::would_deadlock));
+  std::promise<Result<Bytes>> promise;
+  auto future = promise.get_future();
+  auto done = [promise = std::move(promise)](Result<Bytes> result) mutable { promise.set_value(std::move(result)); };
+  command_waiting(name, std::move(args), std::move(done), options);
+  return future.get();
 }
 
 Result<void> DB::migrate(const detail::MigrateOptions& options) {

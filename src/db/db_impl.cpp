@@ -30,6 +30,8 @@
 #include "db/open/option_checks.hpp"
 #include "db/open/rejoin.hpp"
 #include "db/queries/live_queries.hpp"
+#include "db/queries/repeated_calls.hpp"
+#include "db/queries/waiting_calls.hpp"
 #include "db/threads/replay_thread.hpp"
 #include "db/tokens/callers.hpp"
 #include "db/unsent_backup.hpp"
@@ -200,6 +202,9 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
   handler_jobs_ = std::make_unique<db::JobQueue>(db::JobQueue::Settings{
       .thread_name = "flotilla-route", .niceness = db::application_niceness, .jobs = "requests"});
   event_reads_ = std::make_shared<db::EventReads>(*this);
+  call_monitor_ = member_->storage().store().monitor();
+  repeated_calls_ = std::make_shared<db::RepeatedCalls>(*this);
+  waiting_calls_ = std::make_shared<db::WaitingCalls>(*this);
   queries_ = std::make_unique<db::Queries>(*this);
   live_queries_ = std::make_shared<db::LiveQueries>(*this);
   streams_.emplace(
@@ -207,6 +212,7 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
   if (declarations_.has_tokens)
     streams_->impl()->serve_clients(net::token_clients_tag,
                                     [this](Stream stream) { db::serve_client(*this, std::move(stream), true); });
+  if (options.hold_early_connections) streams_->impl()->hold_early_connections(true);
   limit_client_memory(*streams_, options.client_memory_bytes_max);
   Result<void> started = fail(Errc::stopped, "the member could not be started");
   port_->run_and_wait([&] {
@@ -379,7 +385,8 @@ Result<Subscription> DbImpl::subscribe(Subscribe wanted, FeedHandler handler) {
 
 bool DbImpl::would_block_itself() const {
   return state::inside_command() || (port_ && port_->loop().is_current()) ||
-         (threads_ && (threads_->apply.is_current() || threads_->log.is_current()));
+         (threads_ && (threads_->apply.is_current() || threads_->log.is_current())) ||
+         (waiting_calls_ && waiting_calls_->is_current());
 }
 
 Status DbImpl::status() const {
@@ -404,8 +411,15 @@ Status DbImpl::status() const {
 
 Metrics DbImpl::metrics() const {
   if (forked()) return {};
-  const std::lock_guard lock(last_mutex_);
-  return last_ ? last_->metrics : member_->metrics();
+  std::unique_lock lock(last_mutex_);
+  Metrics metrics = last_ ? last_->metrics : member_->metrics();
+  lock.unlock();
+  call_stats().report(metrics);
+  return metrics;
+}
+
+CallStats& DbImpl::call_stats() const {
+  return call_monitor_->stats();
 }
 
 std::vector<Recent> DbImpl::history() const {
@@ -422,7 +436,9 @@ Result<void> DbImpl::close() {
   preload_.reset();
   transfer_leadership();
   const Error why(Errc::shutting_down, "the database was closed");
+  if (waiting_calls_) waiting_calls_->stop();
   finish_calls(why);
+  if (repeated_calls_) repeated_calls_->stop();
   if (port_) port_->run_and_wait([&] { member_->stop(why); });
   if (streams_) streams_->close();
   if (live_queries_) live_queries_->stop();
@@ -504,6 +520,8 @@ void DbImpl::release_forked() {
   abandon(std::move(event_reads_));
   static_cast<void>(queries_.release());
   abandon(std::move(live_queries_));
+  abandon(std::move(repeated_calls_));
+  abandon(std::move(waiting_calls_));
   abandon(std::move(port_));
   static_cast<void>(new std::optional<StreamMux>(std::move(streams_)));
   streams_.reset();

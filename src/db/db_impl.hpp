@@ -23,7 +23,9 @@
 
 namespace flotilla::db {
 class LiveQueries;
-}
+class RepeatedCalls;
+class WaitingCalls;
+}  // namespace flotilla::db
 
 namespace flotilla::db {
 class Cancellation;
@@ -84,6 +86,10 @@ class DbImpl {
   std::uint64_t schema_revision() const { return member_->schema_revision(); }
   db::Queries& queries() { return *queries_; }
   db::LiveQueries& live_queries() { return *live_queries_; }
+  db::RepeatedCalls& repeated_calls() { return *repeated_calls_; }
+  db::WaitingCalls& waiting_calls() { return *waiting_calls_; }
+  state::CallMonitor& call_monitor() { return *call_monitor_; }
+  CallStats& call_stats() const;
   db::JobQueue& jobs() { return *jobs_; }
   /// For work that reads the archive, which may hang.
   db::JobQueue& journal_jobs() { return *journal_jobs_; }
@@ -143,6 +149,9 @@ class DbImpl {
   std::shared_ptr<db::EventReads> event_reads_;
   std::unique_ptr<db::Queries> queries_;
   std::shared_ptr<db::LiveQueries> live_queries_;
+  std::shared_ptr<state::CallMonitor> call_monitor_;
+  std::shared_ptr<db::RepeatedCalls> repeated_calls_;
+  std::shared_ptr<db::WaitingCalls> waiting_calls_;
   std::optional<StreamMux> streams_;
   std::atomic<bool> follows_0_1_ = false;
   std::mutex close_mutex_;

@@ -385,6 +385,10 @@ double Store::checkpoint_progress() const {
   return parts_->last_checkpoint.progress();
 }
 
+std::shared_ptr<CallMonitor> Store::monitor() const {
+  return parts_->machine.monitor();
+}
+
 // --- Timers
 
 std::uint64_t Store::next_expiry() const {

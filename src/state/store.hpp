@@ -42,6 +42,7 @@ namespace flotilla::state {
 struct StepCall;  // schema/steps.hpp
 class StoredSchema;
 
+class CallMonitor;
 class Database;
 class EffectSink;
 class NewCheckpoint;
@@ -129,6 +130,8 @@ class Store {
   /// Set them before the first apply(). They outlast install() and adopt(), and open_compacted() passes them on.
   /// Thread: apply.
   Safeguards& safeguards();
+  /// It outlasts install() and adopt().
+  std::shared_ptr<CallMonitor> monitor() const;
   /// The results that an open session still remembers; nullopt if the session is not open. Used for calls whose entries
   /// install() has skipped.
   std::optional<std::vector<Outcome>> remembered(std::uint64_t session) const;

@@ -16,6 +16,8 @@ test('cli_lmdb', find_program('lmdb_test.py'), args: flotilla_program, depends: 
   env: {'OTHER_LMDB': other_lmdb.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}, suite: sanitized ? 'system' : 'process', timeout: 120)
 fatal_commands = executable('fatal_commands', 'fatal_commands.cpp', link_with: cli_lib, include_directories: lib_include,
   dependencies: db_dep)
+test('cli_services', find_program('services_test.py'), env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'process', timeout: 120,
+  args: executable('own_services', 'own_services.cpp', link_with: cli_lib, include_directories: lib_include, dependencies: db_dep))
 test('cli_skip', find_program('skip_test.py'), args: fatal_commands, suite: 'process', timeout: 180, priority: 2)
 test('cli_waiting', find_program('waiting_test.py'), args: fatal_commands, suite: 'process', timeout: 180, priority: 2)
 declared_tables = executable('declared_tables', 'declared_tables.cpp', link_with: cli_lib, include_directories: lib_include,

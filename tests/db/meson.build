@@ -7,3 +7,5 @@ test('misuse', executable('test_misuse', 'misuse_test.cpp', 'temporaries_test.cp
 # Uses up the file descriptors and threads of its own process.
 test('shortage', executable('test_shortage', 'shortage_test.cpp', link_args: '-Wl,--wrap=epoll_ctl', dependencies: [db_dep, test_dep]),
   suite: 'process', timeout: 120)
+test('waiting_calls', executable('test_waiting_calls', 'call_metrics_test.cpp', 'waiting_calls_test.cpp',
+  cpp_args: coroutine_args, dependencies: [db_dep, test_dep]), suite: ['unit', 'threads'], timeout: 180)

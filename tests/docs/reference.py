@@ -37,7 +37,7 @@ OPTION_GROUPS = {
     "Calls and reads": """command_timeout request_memory entry_bytes_max pending_calls_max readers_max query_threads
         confirm_answers apply_interval batch_entries_max batch_bytes_max""",
     "Connections": """connections_max connections_per_address_max unclassified_max classify_timeout service_threads
-        answer_probes_while_opening""",
+        answer_probes_while_opening hold_early_connections""",
     "Memory": """pending_bytes_max client_memory_bytes_max log_cache_bytes feed_bytes_max write_buffer_bytes
         journal_memory_bytes_max preload""",
     "Disk space": "map_size state_bytes_max disk_reserve_bytes trailing_entries log_bytes_max segment_bytes",
@@ -94,13 +94,15 @@ def metrics() -> str:
     for constant, name in re.findall(r'string_view (\w+) = ("flotilla_\w+");', source):
         source = source.replace(f"({constant},", f"({name},")
     remarks = {"gauge": "", "counter": "", "consumers": " It has the label `consumer`.",
-               "begin_summary": " It is a summary with the label `stage`."}
+               "begin_summary": " It is a summary with the label `stage`.",
+               "call_times": " It is a summary with the labels `kind` and `name`.",
+               "call_failures": " It has the labels `kind` and `name`."}
     found = re.findall(rf'\.({"|".join(remarks)})\((?:status,\s*)?"(flotilla_\w+)",((?:\s*{STRING})+)', source)
     rows = {name: "".join(re.findall(STRING, text)) + remarks[kind] for kind, name, text, _ in found}
     if not rows or (missed := set(re.findall(r'"(flotilla_\w+)"', source)) - set(rows)):
         sys.exit(f"Cannot read these metrics: {', '.join(sorted(missed)) if rows else 'all'}")
     for kind, name, *_ in found:
-        if (kind == "counter") != name.endswith("_total"):
+        if (kind in ("counter", "call_failures")) != name.endswith("_total"):
             sys.exit(f"The names of counters, and no others, must end in _total: {name}")
     return table(["Metric", "Meaning"], [(f"`{name}`", text) for name, text in sorted(rows.items())])
 

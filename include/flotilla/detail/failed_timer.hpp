@@ -1,11 +1,13 @@
-// The answer of the query that lists failed timers. Applications must not use this.
+// Timers as the command line and the console show them. Applications must not use this.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "flotilla/detail/type_tree.hpp"
 #include "flotilla/txn.hpp"
 #include "flotilla/types.hpp"
 
@@ -30,5 +32,18 @@ struct FailedTimerPage {
   Bytes next;                  ///< the next page begins after this id; empty if there is none
   std::uint64_t revision = 0;  ///< changes with each retry and each drop
 };
+
+/// Returns each argument as JSON; nullopt unless they fit `parameters`, which is the meaning of a tuple.
+inline std::optional<std::vector<std::string>> typed_arguments(const Timer& timer, std::string_view parameters) {
+  const auto types = TypeTree::parse(parameters);
+  if (!types || types->parts.size() != timer.args.size()) return std::nullopt;
+  std::vector<std::string> arguments;
+  for (std::size_t at = 0; at < timer.args.size(); ++at) {
+    const auto argument = json_of_value(types->parts[at], timer.args[at]);
+    if (!argument) return std::nullopt;
+    arguments.push_back(*argument);
+  }
+  return arguments;
+}
 
 }  // namespace flotilla::detail

@@ -41,6 +41,9 @@ class HeldMemory {
 std::size_t client_memory_limit(const StreamMux& port);
 void limit_client_memory(StreamMux& port, std::size_t bytes_max);
 
+/// See Options::hold_early_connections. Thread: any.
+bool holds_early_connections(const StreamMux& port);
+
 // Call these functions on the thread that serves the stream.
 
 /// A stranger is a client that has not authenticated yet. The port expels strangers when it runs out of connections

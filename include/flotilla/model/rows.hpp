@@ -112,20 +112,45 @@ class DeclaredRows {
     return row ? Found<V>(declared_->read_row(bytes, *row)) : Found<V>(open_.name(), encode_value(key));
   }
   /// Returns a row that must exist. Otherwise, this throws, and a command fails with model::Missing.
-  V at(const K& key) const { return existing(key, stored_key(key)); }
-  bool contains(const K& key) const { return open_.rows().contains(stored_key(key)); }
+#ifdef FLOTILLA_CONST_ROWS
+  /// The copy is const in a command, so that `at(key).field += 1`, which would store nothing, does not compile.
+  std::conditional_t<CanWrite && std::is_class_v<V>, const V, V> at(const K& key) const {
+    return existing(key, stored_key(key));
+  }
+#else
+  V at(const K& key) const {
+    return existing(key, stored_key(key));
+  }
+#endif
+  bool contains(const K& key) const {
+    return open_.rows().contains(stored_key(key));
+  }
   /// Takes the same time for a table of any size.
-  std::uint64_t size() const { return open_.rows().size(); }
-  bool empty() const { return size() == 0; }
-  Found<std::pair<K, V>> first() const { return all().first(); }
-  Found<std::pair<K, V>> last() const { return all_backward().first(); }
+  std::uint64_t size() const {
+    return open_.rows().size();
+  }
+  bool empty() const {
+    return size() == 0;
+  }
+  Found<std::pair<K, V>> first() const {
+    return all().first();
+  }
+  Found<std::pair<K, V>> last() const {
+    return all_backward().first();
+  }
 
   // ---- selections; see selection.hpp
 
-  Selection<Source> all() const { return select(open_.rows().all()); }
-  Selection<Source> all_backward() const { return select(open_.rows().all_backward()); }
+  Selection<Source> all() const {
+    return select(open_.rows().all());
+  }
+  Selection<Source> all_backward() const {
+    return select(open_.rows().all_backward());
+  }
   /// The rows with low <= key < high, or all from `low` on.
-  Selection<Source> range(const K& low) const { return select(open_.rows().range(bound(low))); }
+  Selection<Source> range(const K& low) const {
+    return select(open_.rows().range(bound(low)));
+  }
   Selection<Source> range(const K& low, const K& high) const {
     return select(open_.rows().range(bound(low), bound(high)));
   }
@@ -219,9 +244,13 @@ class DeclaredRows {
     return true;
   }
   /// Stores a new row, and returns its key. The key is above all present keys, and above all that append() has ever returned.
-  K append(const V& row) { return append_with({}, row); }
+  K append(const V& row) {
+    return append_with({}, row);
+  }
   /// Does the same, and the key is also the newest number of this sequence.
-  K append(const V& row, const model::Sequence& ids) { return append_with(ids.flotilla_declaration().name, row); }
+  K append(const V& row, const model::Sequence& ids) {
+    return append_with(ids.flotilla_declaration().name, row);
+  }
   /// Passes a row that must exist to `change`, stores it, and returns it.
   template <class F>
   V update(const K& key, F change) {
@@ -257,15 +286,21 @@ class DeclaredRows {
     if (has_no_old_form(bytes)) return false;
     return writable().write(bytes, std::nullopt, present_keys(key, bytes), {});
   }
-  void clear() { writable().clear(); }
+  void clear() {
+    writable().clear();
+  }
 
  private:
   const OpenTable& writable() const {
     static_assert(CanWrite, "only a command can write: this table belongs to a ReadTxn or a Reader");
     return open_;
   }
-  Selection<Source> select(Range range) const { return Selection<Source>(std::move(range), {declared_, open_}); }
-  Bytes stored_key(const K& key) const { return declared_->keys().write(open_, key); }
+  Selection<Source> select(Range range) const {
+    return Selection<Source>(std::move(range), {declared_, open_});
+  }
+  Bytes stored_key(const K& key) const {
+    return declared_->keys().write(open_, key);
+  }
   /// Whether the rows are still in the origin, whose key type cannot hold this key. stored_key() gives no bytes for such a key.
   bool has_no_old_form(std::string_view key) const {
     return Declared::Keys::is_converted && key.empty() && open_.is_origin();

@@ -18,13 +18,25 @@ class Exposition {
   void gauge(std::string_view name, std::string_view help, std::uint64_t value) { add(name, "gauge", help, value); }
   void begin_summary(std::string_view name, std::string_view help) { head(name, "summary", help); }
   void summary(std::string_view name, std::string_view stage, const Distribution& measured) {
+    quantiles(name, fmt::format("stage=\"{}\"", stage), measured);
+  }
+  void call_times(std::string_view name, std::string_view help, const Metrics& metrics) {
+    if (!metrics.calls.empty()) head(name, "summary", help);
+    for (const Metrics::Calls& calls : metrics.calls) quantiles(name, labels_of(calls), calls.time);
+  }
+  void call_failures(std::string_view name, std::string_view help, const Metrics& metrics) {
+    if (!metrics.calls.empty()) head(name, "counter", help);
+    for (const Metrics::Calls& calls : metrics.calls)
+      text_ += fmt::format("{}{{{}}} {}\n", name, labels_of(calls), calls.failures);
+  }
+  void quantiles(std::string_view name, std::string_view labels, const Distribution& measured) {
     const auto seconds = [](std::chrono::nanoseconds time) { return std::chrono::duration<double>(time).count(); };
     for (const auto& [quantile, time] :
          {std::pair("0.5", measured.p50), std::pair("0.99", measured.p99), std::pair("0.999", measured.p999)}) {
-      text_ += fmt::format("{}{{stage=\"{}\",quantile=\"{}\"}} {}\n", name, stage, quantile, seconds(time));
+      text_ += fmt::format("{}{{{},quantile=\"{}\"}} {}\n", name, labels, quantile, seconds(time));
     }
-    text_ += fmt::format("{0}_sum{{stage=\"{1}\"}} {2}\n{0}_count{{stage=\"{1}\"}} {3}\n", name, stage,
-                         seconds(measured.sum), measured.count);
+    text_ +=
+        fmt::format("{0}_sum{{{1}}} {2}\n{0}_count{{{1}}} {3}\n", name, labels, seconds(measured.sum), measured.count);
   }
   template <class Value>
   void consumers(const Status& status, std::string_view name, std::string_view help, Value value_of) {
@@ -35,6 +47,17 @@ class Exposition {
   std::string take() { return std::move(text_); }
 
  private:
+  /// A label must be UTF-8, and has fewer escapes than JSON.
+  static std::string labels_of(const Metrics::Calls& calls) {
+    const bool is_text = is_utf8(calls.name);
+    std::string name;
+    for (const char byte : calls.name) {
+      const auto number = static_cast<unsigned char>(byte);
+      if (byte == '"' || byte == '\\') name += '\\';
+      name += number < ' ' || (number >= 0x80 && !is_text) ? fmt::format("\\\\x{:02x}", number) : std::string(1, byte);
+    }
+    return fmt::format(R"(kind="{}",name="{}")", calls.kind, name);
+  }
   void head(std::string_view name, std::string_view type, std::string_view help) {
     text_ += fmt::format("# HELP {0} {1}\n# TYPE {0} {2}\n", name, help, type);
   }
@@ -151,6 +174,9 @@ std::string prometheus(const Status& status, const Metrics& metrics) {
   out.summary(stages, "apply", metrics.apply);
   out.summary(stages, "completion", metrics.completion);
   out.summary(stages, "command", metrics.command);
+  out.call_times("flotilla_call_seconds", "Time of each command, query and route on this member.", metrics);
+  out.call_failures("flotilla_call_failures_total", "Failures of each command, query and route on this member.",
+                    metrics);
   return out.take();
 }
 

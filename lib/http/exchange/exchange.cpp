@@ -173,6 +173,7 @@ void Exchange::end_write() {
 
 /// Beast would pass each field on its own, which takes longer than everything else here.
 std::string Exchange::head_of(Reply& reply) const {
+  on_answer(reply.result_int());
   address_reply(request, options, reply);
   if (!keep_alive || request.version() < 11) reply.set(beast::field::connection, keep_alive ? "keep-alive" : "close");
   std::string head =

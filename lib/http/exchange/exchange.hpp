@@ -69,7 +69,8 @@ struct Exchange {
   bool answer_begun = false;
   std::size_t probed_bytes = 0;  ///< see probe()
   bool sends_events = false;
-  bool is_within_event = false;  ///< the last write has ended in the middle of one
+  bool is_within_event = false;                                      ///< the last write has ended in the middle of one
+  std::function<void(unsigned status)> on_answer = [](unsigned) {};  ///< is called when the answer begins
 
   /// Whether the client has only the rights of a named token.
   bool is_named() const { return !caller.name().empty(); }
@@ -184,6 +185,8 @@ asio::awaitable<void> answer_metrics(Exchange& exchange);
 asio::awaitable<void> answer_page(Exchange& exchange);
 asio::awaitable<void> answer_page_caller(Exchange& exchange);
 asio::awaitable<void> answer_page_events(Exchange& exchange);
+asio::awaitable<void> answer_page_calls(Exchange& exchange);
+asio::awaitable<void> answer_page_timers(Exchange& exchange);
 asio::awaitable<void> answer_page_tables(Exchange& exchange);
 
 /// Sends what changes, until the client goes.

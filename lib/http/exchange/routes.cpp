@@ -129,6 +129,8 @@ constexpr std::array all_routes{
     Route("GET, HEAD", "/status/files/{name}", RouteAccess::any_token(), answer_page),
     Route("GET, HEAD", "/status/caller", RouteAccess::any_token(), answer_page_caller),
     Route("GET, HEAD", "/status/events", sees_status, answer_page_events),
+    Route("GET, HEAD", "/status/calls", RouteAccess::monitor("see the metrics"), answer_page_calls),
+    Route("GET, HEAD", "/status/timers", RouteAccess::administer("list the timers"), answer_page_timers),
     Route("GET, HEAD", "/status/tables", sees_tables, answer_page_tables),
     Route("GET, HEAD", "/status/tables/{table?}", sees_tables, answer_page_tables),
 };
@@ -147,7 +149,7 @@ Routing find_route(std::string_view method, const Target& target) {
     if (!route.has_path(target)) continue;
     bool takes_method = false;
     route.each_method([&](std::string_view one) { takes_method = takes_method || one == method; });
-    if (takes_method) return {&route, route.access.is_open(), route.access.permission(target)};
+    if (takes_method) return {&route, route.access.is_open(), route.access.permission(target), {}, route.path};
     none.is_open = route.access.is_open();
     none.other_methods.append(none.other_methods.empty() ? "" : ", ").append(route.methods);
   }

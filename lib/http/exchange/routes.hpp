@@ -18,6 +18,7 @@ struct Routing {
   /// The permission that a named token needs. It points into the Target, which must outlive it.
   detail::Permission permission = {detail::Permission::Kind::nothing};
   std::string other_methods = {};  ///< without a route: the methods that the path takes
+  std::string_view path = {};      ///< with a route: its pattern, such as "/tables/{table}"
 };
 
 Routing find_route(std::string_view method, const Target& target);

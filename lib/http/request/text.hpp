@@ -16,6 +16,7 @@ namespace flotilla::http {
 
 using detail::is_utf8;
 using encoding::json;
+using encoding::json_text;
 
 /// Replaces %41 by A. Returns nullopt if a % is not followed by two hexadecimal digits.
 std::optional<std::string> percent_decode(std::string_view text);

@@ -41,6 +41,7 @@ asio::awaitable<void> WebSocket::accept() {
   auto token = asio::redirect_error(use_awaitable, error);
   exchange_.watchdog.expect(write_max);
   co_await state_->socket.async_accept(exchange_.request, token);
+  exchange_.on_answer(error ? 400 : 101);
   exchange_.watchdog.relax();
   state_->is_open = !error;
 }

@@ -15,6 +15,7 @@
 
 #include "datadir/start.hpp"
 #include "flotilla/command.hpp"
+#include "flotilla/command_line.hpp"
 #include "flotilla/error.hpp"
 
 namespace flotilla::web {
@@ -33,6 +34,7 @@ struct Program {
   CLI::App& app;
   const Commands& commands;             ///< those of the application
   const web::Routes* routes = nullptr;  ///< nullptr if it has none
+  detail::StartServices services = {};  ///< empty if it has none
   std::string group = {};               ///< of the verbs that are added next, for the help
   std::function<int()> run = {};        ///< the chosen verb; returns the exit status
 

@@ -14,7 +14,7 @@
 #include "cli/common/bytes.hpp"
 #include "cli/common/connection.hpp"
 #include "cli/common/report.hpp"
-#include "flotilla/detail/type_tree.hpp"
+#include "flotilla/detail/failed_timer.hpp"
 #include "flotilla/encoding.hpp"
 #include "state/apply/timer_admin.hpp"
 
@@ -91,25 +91,13 @@ std::string parameters_in(const state::TimerPage& page, const detail::Timer& tim
   return types == page.parameter_types.end() ? "" : fmt::format("tuple({})", fmt::join(types->second, ","));
 }
 
-std::optional<std::string> typed_timer_arguments(const detail::Timer& timer, std::string_view parameters) {
-  const auto types = detail::TypeTree::parse(parameters);
-  if (!types || types->parts.size() != timer.args.size()) return std::nullopt;
-  std::vector<std::string> arguments;
-  for (std::size_t at = 0; at < timer.args.size(); ++at) {
-    const auto argument = detail::json_of_value(types->parts[at], timer.args[at]);
-    if (!argument) return std::nullopt;
-    arguments.push_back(*argument);
-  }
-  return list(arguments, without_controls);
-}
-
 std::uint64_t microseconds_of(LogTime time) {
   return static_cast<std::uint64_t>(time.time_since_epoch().count());
 }
 
 std::string timer_line(const detail::Timer& timer, std::string_view parameters, bool as_json) {
-  const auto typed = typed_timer_arguments(timer, parameters);
-  const std::string arguments = typed ? *typed : list(timer.args, json_bytes);
+  const auto typed = detail::typed_arguments(timer, parameters);
+  const std::string arguments = typed ? list(*typed, without_controls) : list(timer.args, json_bytes);
   const std::uint64_t due = microseconds_of(timer.time);
   if (!as_json)
     return fmt::format("{}  {}  {}  {}", timer_id_text(timer.id), time_text(due), printable(timer.command), arguments);

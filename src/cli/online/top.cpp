@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <map>
@@ -8,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "base/printable.hpp"
 #include "cli/common/connection.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/table.hpp"
@@ -27,6 +29,9 @@ constexpr auto top_details =
   apply       running the commands
   completion  giving the results to the callers
   command     the whole way, from the call until the result
+
+Below them are the commands, queries and HTTP routes that took the most time in that second. All members run each command, so
+it has the figures of the member that ran it most often. Those of queries and routes are sums over the members.
 
 Ctrl-C ends it.
 
@@ -69,10 +74,48 @@ class Activity {
       add_row(table, name,
               [stage = stage](const Metrics& before, const Metrics& now) { return mean(before.*stage, now.*stage); });
     }
-    return table.text("  ");
+    return table.text("  ") + busiest_calls();
   }
 
  private:
+  struct Work {
+    std::uint64_t count = 0;
+    std::uint64_t failures = 0;
+    std::chrono::nanoseconds time{0};
+  };
+  using KindAndName = std::pair<std::string, std::string>;
+
+  std::map<KindAndName, Work> work_of_calls() const {
+    std::map<KindAndName, Work> all;
+    for (const auto& [address, both] : members_) {
+      std::map<KindAndName, Work> earlier;
+      for (const auto& one : both.first.calls)
+        earlier[{one.kind, one.name}] = {one.time.count, one.failures, one.time.sum};
+      for (const auto& one : both.second.calls) {
+        const Work& old = earlier[{one.kind, one.name}];
+        if (one.time.count <= old.count || one.failures < old.failures) continue;
+        const Work here{one.time.count - old.count, one.failures - old.failures, one.time.sum - old.time};
+        Work& work = all[{one.kind, one.name}];
+        if (one.kind != "command")
+          work = {work.count + here.count, work.failures + here.failures, work.time + here.time};
+        if (one.kind == "command" && here.count > work.count) work = here;
+      }
+    }
+    return all;
+  }
+  std::string busiest_calls() const {
+    constexpr std::size_t shown_max = 10;
+    const auto all = work_of_calls();
+    std::vector<std::pair<KindAndName, Work>> busiest(all.begin(), all.end());
+    std::ranges::stable_sort(busiest, std::greater(), [](const auto& one) { return one.second.time; });
+    busiest.resize(std::min(busiest.size(), shown_max));
+    Table table({{"kind"}, {"name"}, {"calls", true}, {"failures", true}, {"mean", true}});
+    for (const auto& [key, work] : busiest) {
+      table.add({printable(key.first), printable(key.second), rate(0, work.count), rate(0, work.failures),
+                 duration_text(work.time / static_cast<std::int64_t>(work.count))});
+    }
+    return table.empty() ? "" : "\n" + table.text("  ");
+  }
   template <class Value>
   void add_row(Table& table, std::string name, Value value) const {
     std::vector<std::string> row{std::move(name)};

@@ -19,6 +19,7 @@
 #include "cli/common/report.hpp"
 #include "cli/common/values.hpp"
 #include "cli/serve/config_file.hpp"
+#include "cli/serve/log_output.hpp"
 #include "cli/serve/settings.hpp"
 #include "datadir/directory_lock.hpp"
 #include "datadir/layout.hpp"
@@ -83,6 +84,9 @@ struct ServeWords {
   std::string config;
   std::vector<std::string> overridden;  ///< what the file sets in vain
   const web::Routes* routes = nullptr;
+  detail::StartServices services;
+  std::string log_format = "text";
+  bool log_requests = false;
 
   bool serves_http() const { return http || !http_token.empty() || routes != nullptr; }
   bool trusts_local_http() const { return http && http_token.empty() && routes == nullptr; }
@@ -94,15 +98,6 @@ void allow_files(unsigned wanted) {
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= wanted) return;
   limit.rlim_cur = std::min<rlim_t>(limit.rlim_max, wanted);
   ::setrlimit(RLIMIT_NOFILE, &limit);
-}
-
-void log_to_stderr(LogLevel level, std::string_view line) {
-  constexpr std::string_view names[] = {"debug", "info", "warning", "error"};
-  if (level == LogLevel::debug) return;
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  print_without_blocking(
-      stderr, fmt::format("{}  {}: {}\n", time_text(static_cast<std::uint64_t>(now / std::chrono::microseconds(1))),
-                          names[static_cast<std::size_t>(level)], line));
 }
 
 Options options_of(const ServeWords& words) {
@@ -266,33 +261,51 @@ void wait_for_end(DB& db, const sigset_t& end) {
   }
 }
 
+/// Waits until the member is ready, and starts the application's services. Returns without them if a signal of `end` arrives
+/// first, or the member has stopped. The signal is left for wait_for_end().
+Result<std::shared_ptr<void>> start_services(DB& db, const detail::StartServices& start, const sigset_t& end) {
+  constexpr std::chrono::milliseconds pause{20};
+  while (!db.status().not_ready.empty() || !db.wait_ready(1, {.timeout = 50 * pause})) {
+    if (is_pending(end) || db.status().fault) return nullptr;
+    std::this_thread::sleep_for(pause);
+  }
+  try {
+    return start(db);
+  } catch (const std::exception& thrown) {
+    return fail(Errc::stopped, fmt::format("the services of this program have not started: {}", thrown.what()));
+  }
+}
+
 void print_welcome(const ServeWords& words, const Status& status, const Commands& commands) {
-  if (!status.fault) print_without_blocking(stdout, greeting(words, status, commands));
+  if (!status.fault) announce(stdout, greeting(words, status, commands));
   warn_of_open_protocols(words);
   if (status.members.size() > 1 && words.cluster.empty() && words.join.empty()) {
-    print_without_blocking(
-        stderr, fmt::format("This cluster has {} members. Start this one with --cluster or --join from now on. Without "
-                            "them, it cannot find its cluster if it loses its disk.\n",
-                            status.members.size()));
+    announce(stderr,
+             fmt::format("This cluster has {} members. Start this one with --cluster or --join from now on. Without "
+                         "them, it cannot find its cluster if it loses its disk.\n",
+                         status.members.size()));
   }
 }
 
 int run_serve(const ServeWords& words, const Commands& commands) {
+  log_as_json(words.log_format == "json");
   // Everything that can be wrong is checked before there is a member.
   if (words.learner && words.join.empty()) {
-    return refuse(Error(Errc::invalid_argument, "--learner needs --join with the addresses of the cluster"));
+    return end_with(Error(Errc::invalid_argument, "--learner needs --join with the addresses of the cluster"));
   }
   if (const auto valid = words.routes != nullptr ? words.routes->check() : Result<void>(); !valid)
-    return refuse(valid.error());
-  if (const auto apart = check_no_lmdb(words.directory); !apart) return refuse(apart.error());
+    return end_with(valid.error());
+  if (const auto apart = check_no_lmdb(words.directory); !apart) return end_with(apart.error());
   const auto token = read_client_secret(words, words.http_token, "token for HTTP");
-  if (!token) return refuse(token.error());
+  if (!token) return end_with(token.error());
   const auto password = read_client_secret(words, words.redis_password, "password");
-  if (!password) return refuse(password.error());
+  if (!password) return end_with(password.error());
   allow_files(words.connections + 512);
   Options options = options_of(words);
   for (const std::string& warning : words.settings.apply(options)) log_to_stderr(LogLevel::warning, warning);
   for (const std::string& warning : words.overridden) log_to_stderr(LogLevel::warning, warning);
+  if (words.log_requests && !words.serves_http())
+    log_to_stderr(LogLevel::warning, "--log-requests has no effect without --http or --http-token");
   if (!words.http_hosts.empty() && !words.serves_http())
     log_to_stderr(LogLevel::warning, "--http-hosts has no effect without --http or --http-token");
   for (const std::string& host : words.http_hosts) {
@@ -313,6 +326,7 @@ int run_serve(const ServeWords& words, const Commands& commands) {
     sigaddset(&end, SIGHUP);  // a blocked signal arrives even if it is ignored
   ::pthread_sigmask(SIG_BLOCK, &end, nullptr);
   options.answer_probes_while_opening = options.answer_probes_while_opening || words.serves_http();
+  options.hold_early_connections = options.hold_early_connections || words.services;
   options.cancel_open = [&end] { return is_pending(end); };
   const auto is_opening = std::make_shared<std::atomic<bool>>(true);
   options.log_sink = [is_opening](LogLevel level, std::string_view line) {
@@ -323,16 +337,17 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   auto db = DB::open(options, commands);
   *is_opening = false;
   if (!db && db.error() == Errc::shutting_down) {
-    print_without_blocking(stderr, "The member has ended before it was open. Nothing is lost.\n");
+    announce(stderr, "The member has ended before it was open. Nothing is lost.\n");
     finish_printing();
     return Exit::done;
   }
-  if (!db) return refuse(db.error());
+  if (!db) return end_with(db.error());
   if (words.serves_http()) {
     HttpOptions http{.token = *token, .hosts = words.http_hosts, .origins = words.http_origins};
     http.body_bytes_max = std::max<std::size_t>(http.body_bytes_max, options.entry_bytes_max);
+    http.log_requests = words.log_requests;
     const auto served = words.routes != nullptr ? serve_http(*db, http, *words.routes) : serve_http(*db, http);
-    if (!served) return refuse(served.error());
+    if (!served) return end_with(served.error());
   }
   if (words.redis || !password->empty()) {
     const auto warn = [](std::string_view name) {
@@ -342,26 +357,30 @@ int run_serve(const ServeWords& words, const Commands& commands) {
                                 name));
     };
     const auto redis = redis::serve(*db, redis::data_types(), redis::Options{.password = *password, .on_hidden = warn});
-    if (!redis) return refuse(redis.error());
+    if (!redis) return end_with(redis.error());
     if (std::ranges::any_of(commands.all(), [](const auto& one) { return one.first.starts_with("redis:"); })) {
       log_to_stderr(LogLevel::warning,
                     "with --redis, the Redis commands that this program adds work only in part, and replace no "
                     "built-in ones. Call redis::serve() instead, as docs/redis.md describes");
     }
   }
+  Result<std::shared_ptr<void>> services;  // ends after close(), because their handlers may run until then
   if (options.cluster.size() != 1 || wait_for_own_cluster(*db, end)) {
     print_welcome(words, db->status(), commands);
-    wait_for_end(*db, end);
+    if (words.services) services = start_services(*db, words.services, end);
+    if (services) db->streams().release_early_connections();
+    if (services) wait_for_end(*db, end);
   }
   const auto fault = db->status().fault;  // the log has it already
-  print_without_blocking(
-      stderr, fault ? "The member has stopped. This program ends once it has saved what it can, so do not kill it.\n"
-                    : "The member is closing.\n");
+  announce(stderr, fault
+                       ? "The member has stopped. This program ends once it has saved what it can, so do not kill it.\n"
+                       : "The member is closing.\n");
   // The signals stay blocked, because close() may have the only copy of a file that was removed.
   const auto closed = db->close();
-  if (fault) print_without_blocking(stderr, "This program ends now. The lines above say why.\n");
+  if (fault) announce(stderr, "This program ends now. The lines above say why.\n");
   finish_printing();
-  if (!closed) return refuse(closed.error());
+  if (!services) return end_with(services.error());
+  if (!closed) return end_with(closed.error());
   return db->status().fault ? Exit::refused : Exit::done;
 }
 
@@ -371,6 +390,7 @@ void add_serve(Program& program) {
   const auto run = [&commands = program.commands](const ServeWords& words) { return run_serve(words, commands); };
   auto [verb, words] = program.add<ServeWords>("serve", "run a member", serve_details, run);
   words.routes = program.routes;
+  words.services = program.services;
   add_path(verb, "DIR", words.directory, "the data directory of this member; it is created if it does not exist");
   const auto text = [&verb = verb](const char* name, std::string& value, const char* kind, const char* description) {
     // An empty value in the configuration file must not turn off --secret.
@@ -407,6 +427,10 @@ void add_serve(Program& program) {
   verb.add_option("--connections", words.connections, "how many clients may be connected. Default: 10000")
       ->option_text("N")
       ->transform(whole_number(16, 1'000'000));
+  verb.add_option("--log-format", words.log_format, "json prints each line as an object with time, level and message")
+      ->option_text("text|json")
+      ->check(CLI::IsMember({"text", "json"}));
+  verb.add_flag("--log-requests", words.log_requests, "log the route, status, time and client of each HTTP request");
   words.settings.add_to(verb);
   text("--config", words.config, "FILE", "a TOML file with these options. The command line overrides it");
   verb.parse_complete_callback([&verb = verb, &words = words] {

@@ -1,1 +1,1 @@
-db_sources += files('live_queries.cpp', 'queries.cpp')
+db_sources += files('canceller.cpp', 'live_queries.cpp', 'queries.cpp', 'repeated_calls.cpp', 'waiting_calls.cpp')

@@ -47,7 +47,10 @@ Queries::Queries(detail::DbImpl& db)
              .thread_name = "flotilla-query",
              .niceness = application_niceness,
              .jobs = "queries",
-             .begins_late_jobs = true}) {}
+             .begins_late_jobs = true}) {
+  for (const auto& [name, query] : db.declarations().queries)
+    series_[name] = &db.call_stats().series(CallStats::query, name);
+}
 
 void Queries::submit(std::string_view name, Clock::time_point deadline, std::function<void(const Error*)> work) {
   // Exceptions are dropped here. Otherwise the queue would call `fail`, and the call would complete a second time.
@@ -124,6 +127,23 @@ Result<void> Queries::admit(const ReadTxn& txn, std::string_view name, const det
 }
 
 Result<Queries::Answer> Queries::run_in(const ReadTxn& txn, const Call& call, state::ReadSet* reads) {
+  const Clock::time_point begun = Clock::now();
+  Result<Answer> answer = run_in_scope(txn, call, reads);
+  count(call.name, Clock::now() - begun, answer);
+  return answer;
+}
+
+/// Leaves out the names that no query has, because a client could send any number of them.
+void Queries::count(std::string_view name, Duration time, const Result<Answer>& answer) {
+  const auto declared = series_.find(name);
+  if (declared == series_.end() && !offered_->has(name)) return;
+  CallStats& stats = db_.call_stats();
+  CallStats::Series& series = declared != series_.end() ? *declared->second : stats.series(CallStats::query, name);
+  series.add(time);
+  if (!answer) stats.add_failure(series, CallStats::name_of(answer.error()));
+}
+
+Result<Queries::Answer> Queries::run_in_scope(const ReadTxn& txn, const Call& call, state::ReadSet* reads) {
   const auto stop_reason = [this, &call]() -> std::optional<Error> {
     if (pool_.is_stopped()) return Error(Errc::shutting_down, "the database was closed");
     if (call.abandoned && call.abandoned()) return Error(Errc::closed, "the caller has gone");

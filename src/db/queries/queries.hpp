@@ -2,10 +2,12 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/call_stats.hpp"
 #include "client/protocol.hpp"
 #include "db/queries/offered_queries.hpp"
 #include "db/threads/job_queue.hpp"
@@ -59,9 +61,13 @@ class Queries {
 
  private:
   Result<Answer> run_now(const Call& call);
+  Result<Answer> run_in_scope(const ReadTxn& txn, const Call& call, state::ReadSet* reads);
+  void count(std::string_view name, Duration time, const Result<Answer>& answer);
   Result<Bytes> invoke(const ReadTxn& txn, const Call& call) const;
 
   detail::DbImpl& db_;
+  /// Of the declared queries. It does not change, so threads that run queries share no lock for it.
+  std::map<std::string_view, CallStats::Series*> series_;
   const std::shared_ptr<OfferedQueries> offered_ = std::make_shared<OfferedQueries>();
   JobQueue pool_;
 };

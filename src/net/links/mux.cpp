@@ -61,6 +61,7 @@ class Mux::Impl {
   ~Impl() { close(); }
 
   Result<void> claim(std::string_view first_bytes, const ServiceHandler& handler, bool peeked);
+  void hold_early_connections(bool holds);
   void close();
 
   Loop& loop;
@@ -108,6 +109,7 @@ class Mux::Impl {
     }
 
     void on_data(std::string_view bytes) override {
+      if (!early_bytes.empty()) return void(early_bytes.append(bytes));
       if (!refused) mux.classify(self, bytes);
     }
     void on_end() override { mux.waiting_.erase(self); }
@@ -121,7 +123,8 @@ class Mux::Impl {
     const WaitingHosts::iterator host;
     const bool may_be_member;
     Duration deadline{};
-    bool refused = false;  ///< what still arrives is ignored
+    bool refused = false;     ///< what still arrives is ignored
+    std::string early_bytes;  ///< what it has sent, if it is held for a service that may come
     Waiting::iterator self;
   };
 
@@ -143,6 +146,7 @@ class Mux::Impl {
   Waiting waiting_;                       // oldest first, so the deadlines are in order and one timer is enough
   Loop::TimerId timer_ = 0;
   bool accept_fails_ = false;
+  bool holds_early_ = false;
   RareLine failures_;
   RareLine refusals_;
   RareLine unknown_tags_;
@@ -220,6 +224,10 @@ void Mux::Impl::classify(Waiting::iterator which, std::string_view bytes) {
   const bool asks_for_token = first == token_clients_tag && service;
   if (first < application_tags_begin && !asks_for_token && !which->connection->trusted()) return refuse(*which);
   if (!service && is_text(first)) service = default_service;
+  if (!service && holds_early_ && first >= application_tags_begin) {
+    which->early_bytes = bytes;
+    return which->connection->pause();
+  }
   if (!service && is_text(first) && wants_http_answer(bytes)) {
     ++stats.unknown_tag;
     return which->answer_and_finish(answer_without_http(bytes, is_shutting_down));
@@ -267,7 +275,8 @@ void Mux::Impl::serve(std::unique_ptr<Counted> connection, const Service& servic
 /// Gives a silent connection to the default service. Returns false if that is not possible.
 bool Mux::Impl::serve_silent(Waiting::iterator which) {
   Unclassified& silent = *which;
-  if (!default_service || silent.refused || silent.connection->unfinished()) return false;
+  if (!default_service || silent.refused || !silent.early_bytes.empty() || silent.connection->unfinished())
+    return false;
   std::unique_ptr<Counted> connection = std::move(silent.connection);
   connection->pause();
   waiting_.erase(which);
@@ -291,7 +300,7 @@ void Mux::Impl::log_refusal(const Connection& stranger, std::string_view why) {
 }
 
 void Mux::Impl::arm_deadline() {
-  if (timer_ != 0 || waiting_.empty()) return;
+  if (timer_ != 0 || waiting_.empty() || holds_early_) return;
   timer_ = loop.after(waiting_.front().deadline - loop.now(), [this] { expire(); });
 }
 
@@ -302,6 +311,15 @@ void Mux::Impl::expire() {
     if (serve_silent(waiting_.begin())) continue;
     waiting_.pop_front();
     ++stats.classify_timeout;
+  }
+  arm_deadline();
+}
+
+void Mux::Impl::hold_early_connections(bool holds) {
+  holds_early_ = holds;
+  for (auto next = waiting_.begin(); !holds && next != waiting_.end();) {
+    const auto held = next++;
+    if (!held->early_bytes.empty()) classify(held, std::exchange(held->early_bytes, {}));
   }
   arm_deadline();
 }
@@ -355,6 +373,11 @@ Result<void> Mux::also_listen(const Address& address) {
   if (is_local_ && !bound.starts_with("unix:") && !is_loopback(bound)) return fail(open_to_strangers(bound));
   impl_->more_listeners.push_back(std::move(*listening));
   return {};
+}
+
+void Mux::hold_early_connections(bool holds) {
+  FLOTILLA_ASSERT_ON(impl_->loop);
+  impl_->hold_early_connections(holds);
 }
 
 Address Mux::address() const {

@@ -62,6 +62,8 @@ class Mux {
   /// The result owns the handler, so the caller can choose the thread that destroys it.
   std::shared_ptr<const void> remove(Tag tag);
   std::shared_ptr<const void> remove_default();
+  /// While this is on, connections that no service claims stay open, and none times out.
+  void hold_early_connections(bool holds);
   StreamMuxStats stats() const;
   /// From now on, HTTP clients that find no service are told that the member shuts down. Thread: as for remove().
   void begin_shutdown();

@@ -153,6 +153,9 @@ void StreamMux::async_dial(const Address& address, Tag tag, std::chrono::millise
 Address StreamMux::address() const {
   return impl_ ? impl_->address() : Address();
 }
+void StreamMux::release_early_connections() {
+  if (impl_) impl_->hold_early_connections(false);
+}
 StreamMuxStats StreamMux::stats() const {
   return impl_ ? impl_->stats() : StreamMuxStats();
 }

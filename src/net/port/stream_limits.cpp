@@ -31,6 +31,10 @@ void set_stranger(const Stream& stream, bool stranger) {
   stream.impl()->set_stranger(stranger);
 }
 
+bool holds_early_connections(const StreamMux& port) {
+  return port.impl() != nullptr && port.impl()->holds_early_connections();
+}
+
 bool pass_to_default_service(StreamMux& port, Stream& stream, std::string_view consumed) {
   const auto handler = port.impl() != nullptr ? port.impl()->default_handler() : nullptr;
   if (!handler) return false;

@@ -194,6 +194,10 @@ Address StreamMuxImpl::address() {
   return address;
 }
 
+void StreamMuxImpl::hold_early_connections(bool holds) {
+  if (holds_early_.exchange(holds) != holds) on_loop([&] { port_->mux().hold_early_connections(holds); });
+}
+
 StreamMuxStats StreamMuxImpl::stats() {
   on_loop([&] {
     const StreamMuxStats stats = port_->mux().stats();

@@ -57,6 +57,8 @@ class StreamMuxImpl : public std::enable_shared_from_this<StreamMuxImpl> {
                              CompletionOf<Stream> done);
   Result<Stream> dial_and_wait(const Address& address, Tag tag, std::chrono::milliseconds deadline);
   Address address();
+  void hold_early_connections(bool holds);
+  bool holds_early_connections() const { return holds_early_; }
   StreamMuxStats stats();
   void close();
 
@@ -101,6 +103,7 @@ class StreamMuxImpl : public std::enable_shared_from_this<StreamMuxImpl> {
   bool closed_ = false;
   std::atomic<std::uint64_t> backlog_full_{0};
   std::atomic<std::uint64_t> last_dial_{0};
+  std::atomic<bool> holds_early_{false};
 };
 
 }  // namespace flotilla::detail

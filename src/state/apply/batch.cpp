@@ -94,6 +94,7 @@ Batch::Batch(BatchTxn::Open txn, const Parts& parts, const Applied& before)
   parts.votes.clear();
   state_.record_effects_to(parts.effects);
   parts.requests.record_to(parts.effects);
+  parts.monitor.begin_batch();
   state_.checksums().follow(parts.database.passed_keys());
   state_.serve({&parts.commands, &parts.log_sink, &parts.voter_shapes.programs()});
 }
@@ -302,6 +303,8 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
     return BatchStep::again;
   }
   txn_->keep();
+  parts_.monitor.ended({command, payload, entry.index, ending->result, !ending->replicated_text, ending->is_early},
+                       state_);
   // A command that failed has no effect, whether it was undone now or in an earlier run.
   if (ending->result) effect_.writes = state_.written();
   if (!ending->result && parts_.changes != nullptr) parts_.changes->cut(changes_before);
@@ -417,6 +420,7 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   state_.begin_command(entry.term, entry.index, time_of(entry));
   if (entry.is_of_0_1()) state_.follow_0_1();
   if (payload.is_strict) state_.be_strict();
+  auto reads = parts_.monitor.record_reads(payload, state_);
   parts_.running.command.store(&command, std::memory_order_relaxed);
   parts_.running.crc.store(entry.crc, std::memory_order_relaxed);
   parts_.running.index.store(entry.index.value, std::memory_order_release);
@@ -451,6 +455,7 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
     ending = {thrown("something that is not a std::exception"), false, false};
   }
   ending.copied_bytes = state_.copied_bytes();
+  parts_.monitor.keep_reads(payload, std::move(reads));
   state_.end_command();
   if (trace != nullptr) trace->end();
   parts_.running.index.store(0, std::memory_order_release);

@@ -16,6 +16,7 @@
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
 #include "raft/entry.hpp"
+#include "state/apply/call_monitor.hpp"
 #include "state/apply/deferred_work.hpp"
 #include "state/apply/redo_log.hpp"
 #include "state/apply/replay_check.hpp"
@@ -87,6 +88,7 @@ class Batch {
     RunningNow& running;
     const Safeguards& safeguards;
     DeferredWork& deferred_work;
+    CallMonitor& monitor;
     EventList* changes;         ///< gets what the batch changes; nullptr: nobody wants to know
     EffectRecorder* effects;    ///< the same for the journal and the redo log
     std::string* call_results;  ///< see append_call_result(); nullptr without a redo log

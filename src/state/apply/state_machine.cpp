@@ -128,7 +128,7 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
     if (!txn) return fail(txn.error());
     Batch batch(std::move(*txn),
                 {database, commands_, log_sink_, sessions_, voter_shapes_, requests_, replay_check_, earlier_runs_,
-                 command_, running_, safeguards_, deferred_work_, feed_.recording() ? &changes_ : nullptr,
+                 command_, running_, safeguards_, deferred_work_, *monitor_, feed_.recording() ? &changes_ : nullptr,
                  sink_ != nullptr || appends ? &effects_ : nullptr, appends ? &call_results_ : nullptr, batch_votes_,
                  sink_ != nullptr, redoes_, records_},
                 applied_);
@@ -182,6 +182,7 @@ void StateMachine::committed(Environment& env, Batch& batch) {
   const bool voting_changed = batch.applied().decided != applied_.decided ||
                               batch.applied().configuration_index != applied_.configuration_index;
   sessions_.committed();
+  monitor_->committed();
   constexpr std::uint64_t minute = 60'000'000;
   if (nodes_changed || batch.changed_tables() || batch.applied().time / minute != applied_.time / minute)
     deferred_work_.early_timers.clear();

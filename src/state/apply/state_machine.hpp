@@ -70,6 +70,8 @@ class StateMachine {
   Safeguards& safeguards() noexcept { return safeguards_; }
   const DeferredWork& deferred_work() const noexcept { return deferred_work_; }
   /// Thread: any.
+  const std::shared_ptr<CallMonitor>& monitor() const noexcept { return monitor_; }
+  /// Thread: any.
   Index applied_index() const noexcept { return Index{applied_index_.load(std::memory_order_acquire)}; }
   std::uint64_t applied_time() const noexcept { return applied_time_.load(std::memory_order_relaxed); }
   /// See Store::next_timer(). Thread: any.
@@ -121,6 +123,7 @@ class StateMachine {
   Safeguards safeguards_;
   Hints hints_{commands_, safeguards_};
   DeferredWork deferred_work_;
+  const std::shared_ptr<CallMonitor> monitor_ = std::make_shared<CallMonitor>();
   std::vector<DigestAt> milestones_;  ///< of the last apply()
   // Only used while a batch runs:
   EarlierRuns earlier_runs_;

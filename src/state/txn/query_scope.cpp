@@ -52,6 +52,11 @@ QueryScope::QueryScope(const ReadTxn& txn, std::string_view caller, StopReason s
   txn_.set_query(this);
 }
 
+QueryScope::QueryScope(TxnState& command)
+    : txn_(command), stop_reason_([] { return std::optional<Error>(); }), records_(true) {
+  txn_.set_query(this);
+}
+
 QueryScope::~QueryScope() {
   txn_.set_query(nullptr);
 }

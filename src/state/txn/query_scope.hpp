@@ -1,5 +1,5 @@
 // Records the read set of a running query, and interrupts the query when it must stop. The tables and cursors of its
-// transaction report each read to this object.
+// transaction report each read to this object. The command of a waiting call has one too.
 #pragma once
 
 #include <cstddef>
@@ -34,6 +34,8 @@ class QueryScope {
 
   /// Attaches itself to `txn` until it is destroyed. `records` says whether take_reads() will be called.
   QueryScope(const ReadTxn& txn, std::string_view caller, StopReason stop_reason, bool records);
+  /// Records the reads of the running command, and never interrupts it.
+  explicit QueryScope(TxnState& command);
   QueryScope(const QueryScope&) = delete;
   QueryScope& operator=(const QueryScope&) = delete;
   ~QueryScope();

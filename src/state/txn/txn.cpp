@@ -32,6 +32,13 @@ detail::WriteTxnState& running() {
   return *detail::running_command.state;
 }
 
+/// The same, for reading something that is in no table.
+detail::WriteTxnState& running_beyond_tables() {
+  detail::WriteTxnState& state = running();
+  if (state.query() != nullptr) state.query()->read_unreported();
+  return state;
+}
+
 /// For functions whose result has no room for an error. The command fails with it even if it catches the exception.
 template <class T>
 T value_or_throw(Result<T> done) {
@@ -241,6 +248,7 @@ std::optional<std::string_view> Table::get(std::string_view key) const {
 bool Table::contains(std::string_view key) const {
   if (!in_command_) return get(key).has_value();
   detail::TxnState& state = txn();
+  if (state.query() != nullptr) state.query()->read_key(handle_, key);
   return state.get_in(handle_, key).has_value();  // without the copy that get() may make
 }
 
@@ -435,7 +443,7 @@ Bytes WriteTxn::schedule(LogTime time, std::string_view command, std::span<const
 }
 
 bool WriteTxn::cancel(std::string_view timer) {
-  return value_or_throw(running().cancel(timer));
+  return value_or_throw(running_beyond_tables().cancel(timer));
 }
 
 std::vector<detail::Timer> WriteTxn::timers(std::size_t count_max, std::string_view after) const {
@@ -443,11 +451,11 @@ std::vector<detail::Timer> WriteTxn::timers(std::size_t count_max, std::string_v
 }
 
 LogTime WriteTxn::time() const {
-  return LogTime(std::chrono::microseconds(static_cast<std::int64_t>(running().time())));
+  return LogTime(std::chrono::microseconds(static_cast<std::int64_t>(running_beyond_tables().time())));
 }
 
 std::uint64_t WriteTxn::random() {
-  return running().random();
+  return running_beyond_tables().random();
 }
 
 std::string_view WriteTxn::caller() const {
@@ -455,7 +463,7 @@ std::string_view WriteTxn::caller() const {
 }
 
 Index WriteTxn::index() const {
-  return running().index();
+  return running_beyond_tables().index();
 }
 
 }  // namespace flotilla

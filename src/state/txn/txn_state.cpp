@@ -202,6 +202,7 @@ CursorState::~CursorState() {
 }
 
 void CursorState::close() noexcept {
+  if (ahead_.present != nullptr) report(ahead_.present->first);
   if (ahead_.present != nullptr) std::tie(key_, value_) = *std::exchange(ahead_.present, nullptr);
   quiet_steps_ = 0;
   cursor_.reset();
@@ -331,10 +332,10 @@ bool CursorState::find_place(bool& same) {
 [[gnu::flatten]] bool CursorState::next() {
   if (!on_pair()) return false;
   const std::string_view from = key_;
-  if (!displaced()) return went_up(from, arrive(move(MDB_NEXT)));  // only a write displaces it, so never in a query
+  if (!displaced()) return went_up(from, arrive(move(MDB_NEXT)));
   bool same = false;
   const bool found = find_place(same);
-  return arrive(same ? move(MDB_NEXT) : found);
+  return went_up(from, arrive(same ? move(MDB_NEXT) : found));
 }
 
 bool CursorState::previous() {
@@ -342,15 +343,15 @@ bool CursorState::previous() {
   const std::string_view from = key_;
   if (!displaced()) return went_down(from, arrive(move(MDB_PREV)));
   bool same = false;
-  return arrive(move(find_place(same) ? MDB_PREV : MDB_LAST));
+  return went_down(from, arrive(move(find_place(same) ? MDB_PREV : MDB_LAST)));
 }
 
 bool CursorState::next_key() {
   if (!on_pair()) return false;
   const std::string_view key = key_;
   if (!displaced()) return went_up(key, arrive(move(MDB_NEXT_NODUP)));
-  if (!move(MDB_SET_RANGE, key)) return arrive(false);
-  return arrive(key_ == key ? move(MDB_NEXT_NODUP) : true);
+  if (!move(MDB_SET_RANGE, key)) return went_up(key, arrive(false));
+  return went_up(key, arrive(key_ == key ? move(MDB_NEXT_NODUP) : true));
 }
 
 }  // namespace flotilla::detail

@@ -317,6 +317,7 @@ tl::unexpected<Error> WriteTxnState::failed(int code, std::string_view doing) {
 }
 
 unsigned WriteTxnState::refuse(const Error& why) {
+  if (query() != nullptr) report_opened(refused, {});
   set_misuse(why);
   return refused;
 }
@@ -327,7 +328,16 @@ unsigned WriteTxnState::open_table(std::string_view name, TableKind kind) {
     if (!permit(Permission::Kind::read, name)) return refuse(permit(Permission::Kind::write, name).error());
     is_guarded = true;
   }
-  return open_any_table(name, kind) | (is_guarded ? guarded_bit : 0);
+  const unsigned handle = open_any_table(name, kind);
+  if (query() != nullptr) report_opened(handle, name);
+  return handle | (is_guarded ? guarded_bit : 0);
+}
+
+/// TableAccess may change the flags of a handle, so each form gets the name.
+void WriteTxnState::report_opened(unsigned handle, std::string_view name) {
+  if (dbi(handle) == 0) query()->opened(0, name);
+  for (const unsigned flags : {0U, guarded_bit, runs_bit, guarded_bit | runs_bit})
+    query()->opened((handle & ~(guarded_bit | runs_bit)) | flags, name);
 }
 
 unsigned WriteTxnState::unguarded(unsigned handle) noexcept {
@@ -519,6 +529,7 @@ Result<void> WriteTxnState::put(unsigned handle, TableKind kind, std::string_vie
 
 Result<bool> WriteTxnState::insert(unsigned handle, TableKind kind, std::string_view key, std::string_view value) {
   if (auto checked = check(handle, kind, key, value); !checked) return fail(checked.error());
+  if (query() != nullptr) query()->read_key(handle, key);
   const bool duplicates = kind == TableKind::sorted_duplicates;
   // Looked up first, because an insert that changes nothing must not count as a write.
   const MDB_dbi known = dbi(handle);
@@ -531,6 +542,7 @@ Result<bool> WriteTxnState::insert(unsigned handle, TableKind kind, std::string_
 
 Result<bool> WriteTxnState::remove(unsigned handle, TableKind kind, std::string_view key) {
   if (auto checked = check(handle, key); !checked) return fail(checked.error());
+  if (query() != nullptr) query()->read_key(handle, key);
   const MDB_dbi known = dbi(handle);
   if (known == 0) return false;
   if ((handle & runs_bit) != 0) return remove_entry(known, key, std::nullopt);
@@ -545,6 +557,7 @@ Result<bool> WriteTxnState::remove(unsigned handle, TableKind kind, std::string_
 
 Result<bool> WriteTxnState::remove(unsigned handle, TableKind kind, std::string_view key, std::string_view value) {
   if (auto checked = check(handle, kind, key, value); !checked) return fail(checked.error());
+  if (query() != nullptr) query()->read_key(handle, key);
   const MDB_dbi known = dbi(handle);
   if (known == 0) return false;
   if ((handle & runs_bit) != 0) return remove_entry(known, key, value);

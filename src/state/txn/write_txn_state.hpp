@@ -178,6 +178,7 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
     MDB_dbi dbi;  ///< 0 until a write creates the table
   };
   unsigned open_any_table(std::string_view name, TableKind kind);
+  void report_opened(unsigned handle, std::string_view name);
   /// Whether the caller lets the running command use this table.
   Result<void> permit(Permission::Kind use, std::string_view table) const;
   state::Catalog& staged();

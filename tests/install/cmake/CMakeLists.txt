@@ -17,7 +17,7 @@ endif()
 add_executable(hello ../hello.cpp)
 target_link_libraries(hello flotilla::flotilla)
 add_executable(readme ../readme.cpp)  # consumers.sh takes it from README.md
-target_link_libraries(readme flotilla::flotilla)
+target_link_libraries(readme flotilla::flotilla flotilla::pch)
 add_executable(hello_static ../hello.cpp)
 target_link_libraries(hello_static flotilla::static)
 add_executable(simulated ../simulated.cpp)

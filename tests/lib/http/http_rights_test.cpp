@@ -99,6 +99,8 @@ std::map<std::string, std::vector<Attempt>> attempts() {
       {"GET /status/files/{name}", {{"/status/files/page.js", everybody}}},
       {"GET /status/caller", {{"/status/caller", everybody}}},
       {"GET /status/events", {{"/status/events", {"admin", "monitor"}}}},
+      {"GET /status/calls", {{"/status/calls", {"admin", "monitor"}}}},
+      {"GET /status/timers", {{"/status/timers", {"admin"}}}},
       {"GET /status/tables", {{"/status/tables", {"admin"}}}},
       {"GET /status/tables/{table?}", {{"/status/tables/t", {"admin"}}}},
   };

@@ -1,4 +1,5 @@
 // Shows the view that the URL names. A view is a function that returns its own elements, and gets a signal for its end.
+import { callsView, timersView } from './activity.js';
 import { currentView, link } from './address.js';
 import { loadCatalog } from './catalog.js';
 import { commandsView } from './commands.js';
@@ -16,6 +17,8 @@ const tabs = [
   { tab: 'sql', title: 'SQL', build: sqlView },
   { tab: 'queries', title: 'Queries', build: queriesView },
   { tab: 'commands', title: 'Commands', build: commandsView },
+  { tab: 'calls', title: 'Calls', build: callsView },
+  { tab: 'timers', title: 'Timers', build: timersView },
 ];
 const $ = (id) => document.getElementById(id);
 let showing; // an AbortController
