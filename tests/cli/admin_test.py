@@ -156,17 +156,18 @@ class Timers(AdminCase):
         self.assertEqual(self.ask(restored, 'timers', 'retry', '--command', 'relocate'), 'Restarted 2 timers.\n')
         again, = self.failed(restored, 1)
         self.assertEqual(again['arguments'], third['arguments'])
+        self.ask(restored, 'migrate')
         self.assertIn('Oslo\\u001b', self.ask(restored, 'get', 'users', '7'))
 
     def test_failed_timers_take_bounded_space(self):
         member = self.serve(application('timers'))
-        self.call(member, 'plan', 1200, 0, 'relocate', 'no move')
+        self.call(member, 'plan', 1200, 0, 'tick', 'no number')
         self.assertEqual(len(self.failed(member, 1000)), 1000)
         self.assertIn('200 earlier ones were discarded', ' '.join(self.ask(member, 'status').split()))
-        self.call(member, 'plan', 20, 0, 'relocate', 'x' * 1_000_000)
+        self.call(member, 'plan', 20, 0, 'tick', 'x' * 1_000_000)
         self.assertEqual(len(self.failed(member, 16)), 16)
         self.assertEqual(member.status()['discarded_timers'], 1204)
-        self.assertEqual(self.ask(member, 'timers', 'drop', '--command', 'relocate'), 'Dropped 16 timers.\n')
+        self.assertEqual(self.ask(member, 'timers', 'drop', '--command', 'tick'), 'Dropped 16 timers.\n')
         self.assertNotIn('timer', self.ask(member, 'status'))
 
     def test_wrong_usage_cancels_nothing(self):
