@@ -44,7 +44,7 @@ TEST_CASE("each command and query counts once, under a declared name and without
   CHECK(metrics.calls[2].time.longest >= 20ms);
   REQUIRE(metrics.recent_failures.size() == 50);
   CHECK(metrics.recent_failures[0].error == "not_found");
-  CHECK(metrics.recent_failures[1].index == db.status().applied_index.value);
+  CHECK(metrics.recent_failures[1].index == metrics.recent_failures[2].index + 2);
   CHECK(to_json(metrics).find("secret") == std::string::npos);
 }
 

@@ -181,7 +181,8 @@ TEST_CASE("a waiting call ends with the reason for which it cannot succeed") {
   CHECK(db.call_waiting(take("print", 3), {.canceller = canceller}).error() == Errc::closed);
 
   for (int worker = 3; worker < 70; ++worker) results.wait(db, "mail", 3);
-  CHECK(db.call_waiting(take("print", 3)).error() == Errc::overloaded);
+  REQUIRE(results.all().contains(3));
+  CHECK(results.all().find(3)->second.error() == Errc::overloaded);
   REQUIRE(db.close());
   CHECK(results.all().size() == 69);
   CHECK(results.all().find(2)->second.error() == Errc::shutting_down);
