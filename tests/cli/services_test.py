@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A program with services of its own, its log formats, and its figures. The first argument is that of own_services.cpp."""
+"""A program with its own services, its log formats and its figures. The first argument is that of own_services.cpp."""
 import json
 import signal
 import socket
