@@ -36,7 +36,7 @@ enum class Cause : std::uint8_t {
   unknown_token,       ///< a named token or a sign-in is unknown, revoked or expired
   missing_right,       ///< a named token lacks a permission
   another_branch,      ///< a consumer's position belongs to a history that the database has left
-  skipped_entry,       ///< the command did not run, because an operator has skipped its log entry
+  skipped_entry,       ///< the command did not run, because it has crashed or hung the members
 };
 
 inline CauseSet operator|(CauseSet some, CauseSet others) {

@@ -2,11 +2,13 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/call_stats.hpp"
 #include "base/digest_at.hpp"
 #include "client/protocol.hpp"
 #include "db/queries/offered_queries.hpp"
@@ -74,9 +76,13 @@ class Queries {
 
   Result<Answer> run_now(const Call& call, DigestAt& seen);
   void finish(const std::shared_ptr<const Started>& call, Result<Answer> result, const DigestAt& seen);
+  Result<Answer> run_in_scope(const ReadTxn& txn, const Call& call, state::ReadSet* reads);
+  void count(std::string_view name, Duration time, const Result<Answer>& answer);
   Result<Bytes> invoke(const ReadTxn& txn, const Call& call) const;
 
   detail::DbImpl& db_;
+  /// Of the declared queries. It does not change, so threads that run queries share no lock for it.
+  std::map<std::string_view, CallStats::Series*> series_;
   const std::shared_ptr<OfferedQueries> offered_ = std::make_shared<OfferedQueries>();
   JobQueue pool_;
 };

@@ -37,6 +37,10 @@ PeerState state_of_peer(const Stream& stream) {
   return stream.impl()->has_peer_finished() ? PeerState::silent : PeerState::present;
 }
 
+bool holds_early_connections(const StreamMux& port) {
+  return port.impl() != nullptr && port.impl()->holds_early_connections();
+}
+
 bool pass_to_default_service(StreamMux& port, Stream& stream, std::string_view consumed) {
   const auto handler = port.impl() != nullptr ? port.impl()->default_handler() : nullptr;
   if (!handler) return false;

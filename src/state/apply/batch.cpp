@@ -24,6 +24,7 @@
 #include "state/lmdb/space.hpp"
 #include "state/lmdb/writes.hpp"
 #include "state/rows/caveats.hpp"
+#include "state/rows/failed_timers.hpp"
 #include "state/rows/rows.hpp"
 #include "state/rows/timers.hpp"
 #include "state/tables/references.hpp"
@@ -93,6 +94,7 @@ Batch::Batch(BatchTxn::Open txn, const Parts& parts, const Applied& before)
   parts.votes.clear();
   state_.record_effects_to(parts.effects);
   parts.requests.record_to(parts.effects);
+  parts.monitor.begin_batch();
   state_.checksums().follow(parts.database.passed_keys());
   state_.serve({&parts.commands, &parts.log_sink, &parts.voter_shapes.programs()});
 }
@@ -301,12 +303,17 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
     return BatchStep::again;
   }
   txn_->keep();
+  parts_.monitor.ended({command, payload, entry.index, ending->result, !ending->replicated_text, ending->is_early},
+                       state_);
   // A command that failed has no effect, whether it was undone now or in an earlier run.
   if (ending->result) effect_.writes = state_.written();
   if (!ending->result && parts_.changes != nullptr) parts_.changes->cut(changes_before);
   if (!ending->result && parts_.effects != nullptr) parts_.effects->truncate(effects_before);
   if (const int code = payload.request.is_timer() && ending->is_early ? keep_timer() : 0; code != 0)
     return fail(lmdb::error_of(code, "keep a timer"));
+  if (payload.request.is_timer() && !ending->result && !ending->is_early) {
+    if (auto kept = keep_failed_timer(entry, ending->result.error()); !kept) return fail(kept.error());
+  }
   const std::string& caveat = state_.findings().caveat;
   if (is_named(payload) && (ending->result || !leaves_request_open(payload, ending->result.error()))) {
     int code =
@@ -368,6 +375,19 @@ int Batch::keep_timer() {
   return rows().put(timer_key(timer.request.id), encode_content(timer.name, timer.args));
 }
 
+/// Keeps the timer of this entry for an operator. Migration steps report their own failures, and restart their timers.
+Result<void> Batch::keep_failed_timer(const raft::Entry& entry, const Error& error) {
+  const CommandPayload& timer = parts_.command;
+  const Programs& programs = parts_.voter_shapes.programs();
+  if (!programs.are_all_upgraded() || is_schema_command(timer.name)) return {};
+  const auto typed = programs.own().parameters.find(timer.name);
+  const std::string_view parameters = typed == programs.own().parameters.end() ? std::string_view() : typed->second;
+  if (parts_.effects != nullptr) parts_.effects->truncate(effects_before_timer_);
+  return state_.keep_failed_timer(
+      timer.request.id, encode(TimerFailure{time_of(entry), entry.index, static_cast<std::uint16_t>(error.errc()),
+                                            error.message(), parameters, encode_content(timer.name, timer.args)}));
+}
+
 /// Remembers a change of the version that the log uses.
 void Batch::note_version(std::string_view command, const VersionInUse& newest) {
   const VersionsInUse* const known = applied_.versions.get();
@@ -400,6 +420,7 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   state_.begin_command(entry.term, entry.index, time_of(entry));
   if (entry.is_of_0_1()) state_.follow_0_1();
   if (payload.is_strict) state_.be_strict();
+  auto reads = parts_.monitor.record_reads(payload, state_);
   parts_.running.command.store(&command, std::memory_order_relaxed);
   parts_.running.crc.store(entry.crc, std::memory_order_relaxed);
   parts_.running.index.store(entry.index.value, std::memory_order_release);
@@ -434,6 +455,7 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
     ending = {thrown("something that is not a std::exception"), false, false};
   }
   ending.copied_bytes = state_.copied_bytes();
+  parts_.monitor.keep_reads(payload, std::move(reads));
   state_.end_command();
   if (trace != nullptr) trace->end();
   parts_.running.index.store(0, std::memory_order_release);
@@ -515,6 +537,7 @@ Result<void> Batch::write_rows() {
                                                    applied_.configuration_index, applied_.digest}));
   }
   if (code == 0 && (timer_ended_ || state_.timers_changed())) code = first_due(rows, applied_.next_timer);
+  if (code == 0 && state_.failed_timers_changed()) code = count_failed_timers(rows, applied_.failed_timers);
   if (code == 0 && configuration_changed_) {
     code = rows.put(configuration_key, raft::encode(applied_.configuration));
   }

@@ -16,6 +16,7 @@
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
 #include "raft/entry.hpp"
+#include "state/apply/call_monitor.hpp"
 #include "state/apply/deferred_work.hpp"
 #include "state/apply/redo_log.hpp"
 #include "state/apply/replay_check.hpp"
@@ -87,6 +88,7 @@ class Batch {
     RunningNow& running;
     const Safeguards& safeguards;
     DeferredWork& deferred_work;
+    CallMonitor& monitor;
     EventList* changes;         ///< gets what the batch changes; nullptr: nobody wants to know
     EffectRecorder* effects;    ///< the same for the journal and the redo log
     std::string* call_results;  ///< see append_call_result(); nullptr without a redo log
@@ -129,6 +131,7 @@ class Batch {
   void hash_result();
   int end_timer(std::string_view id);
   int keep_timer();
+  Result<void> keep_failed_timer(const raft::Entry& entry, const Error& error);
   void note_version(std::string_view command, const VersionInUse& newest);
   Result<std::optional<Ending>> ended_before(const raft::Entry& entry) const;
   Result<Ending> call(const CommandFn& command, const raft::Entry& entry);
@@ -142,6 +145,7 @@ class Batch {
   Result<BatchStep> redo_call(const raft::Entry& entry, const RedoRecord& record);
   Result<BatchStep> redo(const raft::Entry& entry, EffectRecord record);
   Result<void> redo(const raft::Entry& entry, const EffectOp& op);
+  Result<void> redo_end_of_timer(const raft::Entry& entry, const EffectOp& op);
 
   Result<void> write_rows();
   Result<BatchStep> commit();

@@ -129,7 +129,7 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
     if (!txn) return fail(txn.error());
     Batch batch(std::move(*txn),
                 {database, commands_, log_sink_, sessions_, voter_shapes_, requests_, replay_check_, earlier_runs_,
-                 command_, running_, safeguards_, deferred_work_, feed_.recording() ? &changes_ : nullptr,
+                 command_, running_, safeguards_, deferred_work_, *monitor_, feed_.recording() ? &changes_ : nullptr,
                  sink_ != nullptr || appends ? &effects_ : nullptr, appends ? &call_results_ : nullptr, batch_votes_,
                  sink_ != nullptr, redoes_, records_},
                 applied_);
@@ -189,6 +189,7 @@ void StateMachine::committed(Environment& env, Batch& batch) {
   const bool voting_changed = batch.applied().decided != applied_.decided ||
                               batch.applied().configuration_index != applied_.configuration_index;
   sessions_.committed();
+  monitor_->committed();
   constexpr std::uint64_t minute = 60'000'000;
   if (nodes_changed || batch.changed_tables() || batch.applied().time / minute != applied_.time / minute)
     deferred_work_.early_timers.clear();
@@ -230,7 +231,16 @@ std::shared_ptr<const Nodes> StateMachine::nodes() const {
   return nodes_;
 }
 
+std::shared_ptr<const FailedTimerCounts> StateMachine::failed_timers() const {
+  const std::lock_guard lock(nodes_mutex_);
+  return failed_timers_;
+}
+
 void StateMachine::publish_applied() {
+  if (failed_timers_ != applied_.failed_timers) {  // only this thread writes it
+    const std::lock_guard lock(nodes_mutex_);
+    failed_timers_ = applied_.failed_timers;
+  }
   next_timer_.store(applied_.next_timer, std::memory_order_relaxed);
   // After a compaction, the expiry is unknown until the next entry. The requests are the same, so keep the old value.
   if (requests_.next_expiry() != 0) next_expiry_.store(requests_.next_expiry(), std::memory_order_relaxed);
