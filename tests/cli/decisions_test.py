@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A running cluster gets past commands that crash, hang or read a clock. The argument is the program of fatal_commands.cpp."""
+"""A running cluster gets past commands that crash, hang or read a clock. See fatal_commands.cpp."""
 import http.client
 import os
 import signal
@@ -29,7 +29,7 @@ class Crashes(FatalCase):
             wait_until('a member crashes', lambda: supervisor.statuses)
             wait_until('a call succeeds', lambda: answer(members[0], 'PUT', '/tables/t/again', 'yes') == 204)
             print(f'With {len(members)} member(s), calls succeed {time.monotonic() - begun:.1f} s after {call[0]}')
-            self.assertRegex(self.wait_for_all(members), r'- The cluster has logged a decision: the command crash of entry')
+            self.assertIn('- The cluster has logged a decision: the command crash of', self.wait_for_all(members))
         caller.kill()
         self.assertIn(-signal.SIGSEGV, supervisor.statuses)
         self.check_whole(members, 'fatal')
@@ -39,7 +39,7 @@ class Crashes(FatalCase):
                       self.refusal('call', '-c', members[-1].address, '--request-id', 'order', 'crash', 'fatal'))
         repaired = Program(self.program.path, {'REPAIRED': '1'})
         for member in members:
-            self.assertIn('the same arguments have crashed', self.refusal('call', '-c', member.address, 'crash', 'fatal'))
+            self.assertIn('same arguments have crashed', self.refusal('call', '-c', member.address, 'crash', 'fatal'))
             member.close()
             member.options += ('--set', 'build_id=repaired')
             member.start(repaired)
@@ -66,10 +66,11 @@ class Crashes(FatalCase):
     def test_a_timer_that_crashes_fails_too(self):
         members = self.cluster()
         self.crash(members, 'crash_by_timer', 'fatal')
-        self.assertIn('the same arguments have crashed', self.refusal('call', '-c', members[0].address, 'crash', 'fatal'))
+        self.assertIn('same arguments have crashed', self.refusal('call', '-c', members[0].address, 'crash', 'fatal'))
 
     def test_a_member_that_abstains_is_not_ready(self):
-        survivor, crashing, absent = members = self.cluster(first_program=Program(self.program.path, {'REPAIRED': '1'}))
+        repaired = Program(self.program.path, {'REPAIRED': '1'})
+        survivor, crashing, absent = members = self.cluster(first_program=repaired)
         absent.close()
         with Supervisor([crashing]) as supervisor:
             self.call_beside(survivor, 'crash', 'fatal')
@@ -77,7 +78,7 @@ class Crashes(FatalCase):
         wait_until('it abstains', lambda: crashing.serves() and 'the command crash' in crashing.status()['not_ready'])
         self.assertTrue(crashing.status()['abstains'])
         self.assertEqual(answer(crashing, 'GET', '/readyz'), 503)
-        absent.start(survivor.program)
+        absent.start(repaired)
         absent.wait()
         self.wait_for_all(members)
         self.assertEqual(crashing.http('GET', '/tables/t/fatal')[:2], (200, 'written'))
@@ -96,7 +97,8 @@ class Hangs(FatalCase):
             self.assertIn('the command hang of entry', self.wait_for_all(members))
         self.assertEqual(supervisor.statuses, [os.EX_TEMPFAIL] * len(members))
         self.check_whole(members, 'fatal')
-        self.assertIn('it was skipped', self.refusal('call', '-c', members[0].address, '--request-id', 'order', 'hang', 'fatal'))
+        self.assertIn('it was skipped',
+                      self.refusal('call', '-c', members[0].address, '--request-id', 'order', 'hang', 'fatal'))
         self.assertIn('already applied', self.refusal(*skip, '--yes', entry))
 
     def test_one_skip_cures_three_members(self):
@@ -129,7 +131,8 @@ class Differences(FatalCase):
 
     def test_a_command_that_reads_a_clock_leads_to_a_decision(self):
         members = self.cluster()
-        self.assertIn('nothing to decide', self.refusal('decide', '-c', members[0].address, '--yes', members[1].address))
+        self.assertIn('nothing to decide',
+                      self.refusal('decide', '-c', members[0].address, '--yes', members[1].address))
         result = members[1].run('call', '--request-id', 'order', 'read_clock', 'now')
         self.assertIn(self.value(members), result)
         self.assertRegex(self.wait_for_all(members), '- The cluster has logged a decision: .* the command read_clock')
@@ -164,7 +167,8 @@ class Differences(FatalCase):
         chosen = second.run('call', '--raw', 'read_clock', 'now')
 
         def advises_it():
-            return '`flotilla decide MEMBER`' in ' '.join(self.program.attempt('status', '-c', first.address).stdout.split())
+            status = self.program.attempt('status', '-c', first.address).stdout
+            return '`flotilla decide MEMBER`' in ' '.join(status.split())
         wait_until('the status advises a decision', advises_it)
         self.program.run('decide', '-c', first.address, '--yes', second.address)
         wait_until('all have that data', lambda: all(

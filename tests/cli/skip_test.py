@@ -12,7 +12,7 @@ from program_case import Member, Program, wait_until
 
 class Skip(FatalCase):
     def crash_once(self, members, command):
-        """Kills all members after the first crash, because they would give up the entry by themselves after a second one.
+        """Kills all members after the first crash, because they give up the entry by themselves after a second.
 
         Returns the id of that entry, and the members that it has crashed.
         """

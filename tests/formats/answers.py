@@ -24,7 +24,8 @@ class Cluster:
         wait_until('all vote', lambda: [one['voter'] for one in first.status()['members']] == [True] * 3)
 
     def wait(self):
-        ran = self.new.attempt('status', '--wait', '--timeout', '50s', '-c', ','.join(one.address for one in self.members))
+        addresses = ','.join(one.address for one in self.members)
+        ran = self.new.attempt('status', '--wait', '--timeout', '50s', '-c', addresses)
         require(ran.returncode in (0, 1), f'the cluster does not settle:\n{ran.stdout}{ran.stderr}')
 
     def check(self, what):
@@ -37,7 +38,8 @@ class Cluster:
         for member in self.members:
             for key, value in self.rows.items():
                 found = member.http('GET', f'/tables/t/{key}')[:2]
-                require(found[0] == 404 if value is None else found == (200, value), f'{member.address} has {found} for {key}')
+                require(found[0] == 404 if value is None else found == (200, value),
+                        f'{member.address} has {found} for {key}')
         self.members[0].run('compare')
         confirms = all(member.program is self.new for member in self.members)
         for member in self.members:
@@ -51,8 +53,8 @@ class Cluster:
             member.kill()
             member.start(program)
             member.wait()
-            self.check(f'{member.directory.name} is killed, and starts with the {"old" if program is self.old else "new"} '
-                       f'build {when}')
+            build = 'old' if program is self.old else 'new'
+            self.check(f'{member.directory.name} is killed, and starts with the {build} build {when}')
 
 
 def check_refusals(cluster):

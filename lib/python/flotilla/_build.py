@@ -1,6 +1,7 @@
-"""Names the build of a Python program, for the option build_id. The interpreter's own hash would not show a corrected script.
+"""Names the build of a Python program, for the option build_id.
 
-Two runs of the same program must get the same name. Otherwise, a command that crashes would never count as doing so twice.
+The interpreter's own hash would not show a corrected script. Two runs of the same program must get the same name.
+Otherwise, a command that crashes would never count as doing so twice.
 """
 import functools
 import hashlib
@@ -13,7 +14,7 @@ from typing import Any
 
 
 def build_id(functions: Iterable[object], release: str) -> str:
-    """Covers the code of the functions, the files that define them, and the application's modules that those files use."""
+    """Covers the code of the functions, the files that define them, and the modules that those files use."""
     digest = hashlib.sha256(f"{release} {sys.version}".encode())
     namespaces = [vars(sys.modules["__main__"])] if "__main__" in sys.modules else []
     for function in functions:
@@ -75,7 +76,7 @@ def _source_files(namespaces: list[dict[str, Any]]) -> set[str]:
 
 
 def _namespace_of(value: Any) -> dict[str, Any] | None:
-    """Returns the globals of the module that a value is or comes from. It tests types only, so that no proxy runs code."""
+    """Returns the globals of a value's module. It tests types only, so that no proxy object runs code."""
     kind = type(value)
     if issubclass(kind, types.FunctionType):
         function: types.FunctionType = value
