@@ -236,7 +236,7 @@ Result<void> CrashMember::install() {
   const state::Applied& applied = copy->applied();
   Recorder::mark(MarkKind::installing, index, applied.term.value);
   std::optional<Result<member::Applier::Report>> installed;
-  applier_->install(started().directory(), applied,
+  applier_->install(started().directory(), applied, applied.index,
                     [&](Result<member::Applier::Report> progress) { installed = std::move(progress); });
   if (auto done = outcome(); !done) return done;
   if (!*installed) return fail(installed->error());

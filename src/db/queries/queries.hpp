@@ -8,7 +8,6 @@
 #include <string_view>
 #include <vector>
 
-#include "base/call_stats.hpp"
 #include "base/digest_at.hpp"
 #include "client/protocol.hpp"
 #include "db/queries/offered_queries.hpp"
@@ -16,6 +15,7 @@
 #include "flotilla/detail/declaration.hpp"
 #include "flotilla/detail/long_jobs.hpp"
 #include "flotilla/model/functions.hpp"
+#include "state/apply/call_stats.hpp"
 #include "state/values/read_set.hpp"
 
 namespace flotilla::detail {

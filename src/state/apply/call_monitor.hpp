@@ -13,8 +13,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "base/call_stats.hpp"
 #include "flotilla/command.hpp"
+#include "state/apply/call_stats.hpp"
 #include "state/txn/query_scope.hpp"
 #include "state/values/payload.hpp"
 #include "state/values/read_set.hpp"

@@ -217,7 +217,7 @@ TEST_CASE("a hint that crashes is blamed on its entry, and does not run once tha
   const Entry skipped = command_entry(rig.next_index(), "get", {"t", "k"});
   const Entry next = command_entry(rig.next_index() + 1, "get", {"t", "k"});
   rig.store().safeguards() = {{flotilla::state::id_of(skipped)},
-                              CommandTrace::open(files, directory / "running", {}).value()};
+                              CommandTrace::open(files, directory / "running", {}, {}).value()};
   REQUIRE(rig.apply({skipped, next}));
   CHECK(blamed == std::vector{next.index});
 }

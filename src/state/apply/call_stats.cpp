@@ -1,4 +1,4 @@
-#include "base/call_stats.hpp"
+#include "state/apply/call_stats.hpp"
 
 #include <chrono>
 #include <vector>
