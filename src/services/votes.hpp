@@ -25,6 +25,7 @@ struct Standing {
   bool is_waiting = false;      ///< its callers wait for votes, so it wants each one at once
   bool is_stuck = false;        ///< its votes have found no majority for a while
   bool has_named_data = false;  ///< it has the digest that this decision names
+  bool has_lost_data = false;   ///< it repeats a vote of its last run, but its replay could not get that data again
 
   friend bool operator==(const Standing&, const Standing&) = default;
 };
@@ -39,7 +40,8 @@ struct VoteReport {
 inline std::string encode_report(const Standing& standing, bool begins_anew, const state::VoteChain& chain, Index from,
                                  Index through) {
   const unsigned flags = (standing.is_void ? 1U : 0U) | (standing.is_waiting ? 2U : 0U) |
-                         (standing.is_stuck ? 4U : 0U) | (begins_anew ? 8U : 0U) | (standing.has_named_data ? 16U : 0U);
+                         (standing.is_stuck ? 4U : 0U) | (begins_anew ? 8U : 0U) |
+                         (standing.has_named_data ? 16U : 0U) | (standing.has_lost_data ? 32U : 0U);
   std::string body;
   Encoder out(body);
   out.u64(standing.decision.value).u64(standing.confirmed.value).u64(standing.abstains.value).u64(standing.build);
@@ -58,6 +60,7 @@ inline std::optional<VoteReport> decode_report(std::string_view body) {
   standing.is_waiting = (flags & 2U) != 0;
   standing.is_stuck = (flags & 4U) != 0;
   standing.has_named_data = (flags & 16U) != 0;
+  standing.has_lost_data = (flags & 32U) != 0;
   auto votes = state::VoteChain::decode(in);
   if (!votes) return std::nullopt;
   return VoteReport{standing, (flags & 8U) != 0, std::move(*votes)};

@@ -189,28 +189,36 @@ TEST_CASE("after a return to an old copy, only the positions of the shared histo
 }
 
 TEST_CASE("a changed replay stops the consumers that have had the old effects, on each member that gets its data") {
-  Cluster cluster(2, with_archive, mailing_commands());
+  std::vector<std::size_t> members{0, 1};
+  SUBCASE("two members") {}
+  SUBCASE("the members that have lost their results are a majority") {
+    members.push_back(2);
+  }
+  Cluster cluster(members.size(), with_archive, mailing_commands());
   for (const char* const name : {"early", "late"})
     REQUIRE(model::Consumer(cluster[0], name).create({.topics = {"mail"}}));
-  for (const std::size_t member : {0, 1})
+  for (const std::size_t member : members)
     REQUIRE((cluster[member].barrier().get() && take_first_checkpoint(cluster[member])));
   cluster[0].command_until_known("order", {"old"}).value();
   drain(model::Consumer(cluster[1], "early")).value();
-  for (const std::size_t member : {0, 1}) {
+  // Each log records the old effects with the entry after them.
+  for (const std::size_t member : members) REQUIRE(cluster[member].barrier().get());
+  cluster[0].command_until_known("put", {"k", "v"}).value();
+  for (const std::size_t member : members) {
+    REQUIRE(cluster[member].barrier().get());
     std::filesystem::path& data_dir = cluster.options(member).data_dir;
     const std::filesystem::path running = std::exchange(data_dir, data_dir.string() + ".killed");
     copy_killed(running, data_dir);
     lose_redo_log(data_dir);
   }
-  cluster.stop(1);
-  cluster.stop(0);
+  for (const std::size_t member : members) cluster.stop(member);
   Commands changed = mailing_commands();
   changed.add("order", [](WriteTxn& txn, const Args&) {
     txn.notify("mail", "new");
     return Bytes();
   });
   cluster.options(0).accept_changed_replay = true;
-  for (const std::size_t member : {0, 1}) cluster.start(member, changed);
+  for (const std::size_t member : members) cluster.start(member, changed);
   for (const std::size_t member : {1, 0})
     CHECK(code_of(drain(model::Consumer(cluster[member], "early"))) == Errc::wrong_cluster);
   CHECK(drain(model::Consumer(cluster[1], "late")).value() == Texts{"new"});

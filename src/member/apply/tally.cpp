@@ -35,6 +35,8 @@ void Tally::heard(NodeId member, const services::VoteReport& report) {
   Peer& peer = peers_[member];
   if (report.begins_anew) peer = {};
   peer.standing = report.standing;
+  // The operator has given up the results that no replay can repeat, so the votes for them must not outvote this member.
+  if (options_.accept_changed_replay && peer.standing.has_lost_data) peer.standing.is_void = true;
   peer.votes.add(report.votes);
   peer.votes.keep_newest(core_.configuration().contains(member) ? state::OwnVotes::votes_max : 1);
 }
@@ -226,7 +228,8 @@ services::Standing Tally::standing() const {
           .build = crashed_build_,
           .is_void = is_void() || is_overruled,
           .is_stuck = is_stuck(),
-          .has_named_data = has_named_data()};
+          .has_named_data = has_named_data(),
+          .has_lost_data = has_lost_data_};
 }
 
 Dispute Tally::dispute() const {

@@ -47,6 +47,8 @@ class Tally {
   void abstain(Index entry, std::uint64_t build);
   /// A majority has other data, so none of the votes that this member may give up is needed.
   void set_wrong(bool is_wrong) { is_wrong_ = is_wrong; }
+  /// See Standing::has_lost_data.
+  void set_lost_data(bool has_lost_data) { has_lost_data_ = has_lost_data; }
   void set_installing(bool is_installing) { is_installing_ = is_installing; }
 
   // All of the following are as of the last count().
@@ -110,6 +112,7 @@ class Tally {
   Index abstains_;
   std::uint64_t crashed_build_ = 0;
   bool is_wrong_ = false;
+  bool has_lost_data_ = false;
   bool is_installing_ = false;
   Index overruled_at_;
   std::optional<Duration> unconfirmed_since_;

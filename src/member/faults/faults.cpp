@@ -40,6 +40,7 @@ Faults::Faults(const Context& context, Parts parts, std::function<void(const Err
 void Faults::start() {
   if (const auto& why = context_.data_dir.needs_copy()) healing_.begin(*why, driver_.core().commit_index());
   parts_.applying.tally().set_wrong(context_.data_dir.was_outvoted());
+  parts_.applying.tally().set_lost_data(context_.data_dir.needs_copy().has_value());
   // No link is up yet, so the other members learn of the fence as soon as they connect.
   if (context_.peers.consensus) context_.peers.consensus->tell_condition(std::nullopt, healing_.reason().has_value());
   parts_.reporting.announcer().diverged(diverged());

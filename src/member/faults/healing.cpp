@@ -166,6 +166,7 @@ void Healing::end(const DigestAt& copy) {
   FLOTILLA_ASSERT_ON(parts_.loop);
   parts_.agreement.replaced(copy);
   parts_.tally.set_wrong(false);
+  parts_.tally.set_lost_data(false);
   asked_at_.reset();
   damage_.reset();
   if (!reason_) return;

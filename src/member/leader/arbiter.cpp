@@ -18,6 +18,13 @@ bool Arbiter::knows_all_decisions() const {
          !parts_.confirming.decisions().has_later();
 }
 
+/// Whether voters still vote for data that they have lost, and no other voter that answers has any.
+bool Arbiter::has_only_data_left() const {
+  const auto insists = [](const auto& peer) { return peer.second.standing.has_lost_data && peer.second.differs; };
+  return std::ranges::any_of(parts_.confirming.tally().peers(), insists) &&
+         parts_.confirming.holders() == std::vector{parts_.driver.core().id()};
+}
+
 void Arbiter::tick() {
   FLOTILLA_ASSERT_ON(parts_.loop);
   const Tally& tally = parts_.confirming.tally();
@@ -28,6 +35,9 @@ void Arbiter::tick() {
   bool can_wait = true;
   if (newest && newest->entry > tally.own().confirmed && newest->kind != state::Decision::Kind::reopen) {
     decision = reopening(*newest);
+  } else if (options_.accept_changed_replay && has_only_data_left()) {
+    // That option is the operator's decision for the data of this member.
+    if (const auto kept = keep_data_of(parts_.driver.core().id())) decision = *kept;
   } else if (!tally.overruled_at()) {
     Dispute dispute = tally.dispute();
     if (dispute.configurations.empty() && parts_.confirming.decisions().unwanted() == dispute.entry)
@@ -133,7 +143,12 @@ Result<state::Decision> Arbiter::keep_data_of(NodeId member) {
 /// The members decide for themselves whether they can still abstain, so this takes back no confirmed answer.
 Result<state::Decision> Arbiter::skip(const state::EntryId& id) {
   if (id.index <= parts_.confirming.tally().own().confirmed)
-    return fail(Errc::invalid_argument, fmt::format("a majority has already applied entry {}", id.index.value));
+    return fail(
+        Errc::invalid_argument,
+        fmt::format(
+            "a majority has already applied entry {}. If it hangs a single member, kill that one again whenever it "
+            "hangs. After the second time, it fetches the data of the others",
+            id.index.value));
   if (id.index > parts_.driver.core().commit_index())
     return fail(Errc::invalid_argument, fmt::format("this cluster has not committed an entry {}", id.index.value));
   const raft::Entry* const entry = parts_.confirming.entry_at(id.index);

@@ -30,6 +30,7 @@ class Arbiter {
 
  private:
   bool knows_all_decisions() const;
+  bool has_only_data_left() const;
   std::optional<state::Decision> reopening(const state::Decision& open) const;
   std::optional<state::Decision> settling(const Dispute& dispute, const Ruling& ruling);
   void fail_with_equal_calls(const raft::Entry& entry, state::Decision& decision) const;
