@@ -255,7 +255,9 @@ void Applier::end_call(state::Outcome& outcome, Duration now, Report& progress) 
     outcome.result =
         fail(Errc::already_applied,
              "the command took effect, but the members have computed different results for it, and that of "
-             "this member has no majority. Repeat the call with its request id on another member");
+             "this member has no majority. If the command was edited, a member with the majority's build gives the "
+             "result for the same "
+             "request id. If its result is not deterministic, none does");
   }
   if (auto done = calls_.take(outcome.call.sequence)) {
     command_.add(now - done->begun);

@@ -169,21 +169,26 @@ std::optional<Error> Confirming::find_obstacle() {
                  detail::Cause::dispute);
   }
   if (!tally_.abstains() && (!waits || !tally_.is_stuck() || tally_.standing().is_void)) return std::nullopt;
+  // A learner has only a copy of some voter's data, so it cannot tell where the voters part.
+  if (!tally_.abstains() && !core.configuration().is_voter(core.id())) {
+    if (!core.leader_id()) return std::nullopt;
+    return Error(Errc::timeout, "answers wait until a majority of the voters has confirmed the data of this member");
+  }
   const Dispute dispute = tally_.dispute();
   std::vector<std::string> unknown;
   for (const NodeId id : core.configuration().ids()) {
     if (core.configuration().is_voter(id) && !dispute.digests.contains(id) && !dispute.abstaining.contains(id))
       unknown.push_back(agreement_.name_of(id));
   }
-  const std::string missing = unknown.empty() ? "" : fmt::format(" It lacks the vote of {}.", fmt::join(unknown, ", "));
+  const std::string missing = unknown.empty() ? "" : fmt::format(". It lacks the vote of {}", fmt::join(unknown, ", "));
   if (const Index crashing = tally_.abstains()            ? tally_.abstains()
                              : dispute.abstaining.empty() ? Index()
                                                           : dispute.entry) {
     const raft::Entry* const entry = entry_at(crashing);
     const std::string advice =
         entry == nullptr || is_decidable(crashing)
-            ? "The cluster goes on once a majority of the voters has run it, or has given up too." + missing
-            : fmt::format("A member may have answered it early. To make it fail nevertheless, run `flotilla skip {}`.",
+            ? "The cluster goes on once a majority of the voters has run it, or has given up too" + missing
+            : fmt::format("A member may have answered it early. To make it fail nevertheless, run `flotilla skip {}`",
                           state::to_text(state::id_of(*entry)));
     return Error(Errc::diverged,
                  fmt::format("{} has crashed or hung {}. {}", name_of(crashing),
@@ -198,16 +203,22 @@ std::optional<Error> Confirming::find_obstacle() {
   if (!parting) {
     if (!core.leader_id()) return std::nullopt;
     return Error(Errc::timeout,
-                 fmt::format("answers wait, because no majority of the voters has applied entry {} yet.{}",
+                 fmt::format("answers wait, because no majority of the voters has applied entry {} yet{}",
                              dispute.entry.value, missing));
   }
-  return Error(Errc::diverged,
-               fmt::format("answers wait, because the members have computed different writes for {}, and no majority "
-                           "agrees. That command was edited without a new version, or is not deterministic.{} If the "
-                           "leader cannot decide because a caller may have its answer, start all voters. As a last "
-                           "resort, `flotilla decide ADDRESS` keeps the data of that member",
-                           name_of(parting), missing),
-               detail::Cause::dispute);
+  const std::string why =
+      !is_decidable(parting)
+          ? ". The leader may not decide, because a member without confirm_answers or of release 1.2 may have answered"
+      : unknown.empty() ? ""
+                        : missing + ", which may have confirmed an answer. Start that voter if its data still exists";
+  return Error(
+      Errc::diverged,
+      fmt::format("answers wait, because the members have computed different writes for {}, and no majority "
+                  "agrees. That command was edited without a new version, or is not deterministic{}. As a last "
+                  "resort, `flotilla decide ADDRESS` keeps the data of one voter. Choose the one that was running "
+                  "when calls were last answered. A joining member has only a copy of the leader's data",
+                  name_of(parting), why),
+      detail::Cause::dispute);
 }
 
 std::string Confirming::describe(const state::Decision& decision) const {
@@ -253,8 +264,9 @@ void Confirming::report(Status& status) const {
     if (input.has_crashed(builds)) refused.insert(printable(input.command));
   }
   if (refused.empty()) return;
-  status.decision += fmt::format("{}arguments that have crashed {} are refused until all voters run another build",
-                                 status.decision.empty() ? "" : ", and the ", fmt::join(refused, ", "));
+  status.decision +=
+      fmt::format("{}calls of '{}' with the arguments that crashed are refused until all voters run another build",
+                  status.decision.empty() ? "" : ", and ", fmt::join(refused, "' or '"));
 }
 
 }  // namespace flotilla::member

@@ -166,10 +166,11 @@ void Proposals::tick(Duration now, bool leader_known, std::string_view obstacle,
       end(*call, Error(Errc::outcome_unknown,
                        "the command was sent, but not applied here before the deadline; it may still take effect"));
     } else if (leader_known && unconfirmed) {
-      end(*call,
-          Error(Errc::timeout,
-                "the deadline passed before the command was accepted; it was not applied: " + unconfirmed->message(),
-                *unconfirmed));
+      end(*call, Error(Errc::timeout,
+                       "the deadline passed before the command was accepted; this attempt had no effect, but an "
+                       "earlier one with its request id may have: " +
+                           unconfirmed->message(),
+                       *unconfirmed));
     } else if (leader_known) {
       end(*call, Error(Errc::timeout,
                        fmt::format("the deadline passed before the command was accepted; it was not applied{}{}",
