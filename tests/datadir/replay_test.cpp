@@ -158,7 +158,7 @@ TEST_CASE("after an idle second, even a power loss does not erase what a command
 TEST_SUITE_END();
 
 TEST_CASE("a follower that is closed first applies the committed entries that it has held back") {
-  testing::Cluster cluster(program("old"), {.options = {.apply_interval = 1h}});
+  testing::Cluster cluster(program("old"), {.options = {.apply_interval = 1h, .confirm_answers = false}});
   REQUIRE(cluster.run_until([&] { return cluster.leader().has_value(); }));
   const std::size_t leader = *cluster.leader();
   cluster.run_for(1s);

@@ -31,6 +31,7 @@ class Scene {
     Options options = test_options(directory);
     options.skip_entries = std::move(skip_entries);
     options.accept_changed_replay = accept;
+    options.build_id = build;
     options.checkpoint_interval = std::chrono::hours(1);
     options.log_sink = [this](LogLevel, std::string_view line) {
       const std::lock_guard lock(mutex_);
@@ -96,6 +97,7 @@ class Scene {
   }
 
   std::function<void()> during;
+  std::string build;  ///< another build runs a command again that has ended two runs
 
  private:
   TempDir directory_;
@@ -146,14 +148,16 @@ TEST_CASE("the trace has the bytes that FORMAT.md describes") {
   const TempDir directory;
   files::FileSystem& files = files::posix_file_system();
   const state::UnfinishedCommand earlier{{Index{7}, 0x0a0b0c0d}, "old@3", 2};
-  const auto trace = state::CommandTrace::open(files, directory / "running", earlier, {}).value();
+  const state::CommandTrace::Origin origin{.boot = 1, .build = 2, .inherited = Index{3}};
+  const auto trace = state::CommandTrace::open(files, directory / "running", earlier, origin).value();
   const raft::Entry entry{.index = Index{5}, .crc = 0x01020304, .revision = 1};
   trace->begin(entry, "new");
   using namespace std::string_literals;
   const std::string rest(125, '\0');
   CHECK(files::read_file(files, directory / "running").value() ==
         "FLOTRUNS\1\0\0\0\2\0\0\0"s + "\5\0\0\0\0\0\0\0\4\3\2\1\1\0\3\0new"s + rest +
-            "\7\0\0\0\0\0\0\0\x0d\x0c\x0b\x0a\2\0\3\0old"s + rest);
+            "\7\0\0\0\0\0\0\0\x0d\x0c\x0b\x0a\2\0\3\0old"s + rest +
+            "\1\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0\3\0\0\0\0\0\0\0"s);
   CHECK(state::CommandTrace::read_unfinished(files, directory / "running") ==
         state::UnfinishedCommand{state::id_of(entry), "new@2", 1});
   trace->end();
@@ -185,6 +189,9 @@ TEST_CASE("only a command that has ended two runs counts as fatal, and one that 
   CHECK(repair::examine(twice, {}).has_fatal_entry());
   CHECK(repair::examine(twice, {}).sound());  // so that `flotilla recover` accepts it
 
+  DB uncorrected = scene.open(scene.killed(twice)).value();
+  CHECK(get(uncorrected, "a") == "(none)");
+  scene.build = "corrected";
   DB db = scene.open(twice).value();
   REQUIRE(db.command("put", {"k", "v"}).get());
   CHECK(get(db, "a") == "ran");
@@ -268,6 +275,7 @@ TEST_CASE("the id of another cluster's entry makes no command fail, before or af
 
   const Path other = scene.crash_again(scene.crash());
   REQUIRE(fatal_entry(other).index == entry.index);
+  scene.build = "corrected";
   DB second = scene.open(other, {state::to_text(entry)}).value();
   CHECK(get(second, "a") == "ran");
   const Path passed = scene.fresh();

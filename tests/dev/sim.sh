@@ -16,5 +16,5 @@
 install_missing "${library_packages[@]}"
 simulator=member
 case ${1:-} in --core | --answers) simulator=${1#--} && shift ;; esac
-build release tests/sim/$simulator/${simulator}_sim || exit 1
-exec build/release/tests/sim/$simulator/${simulator}_sim "$@"
+build release "tests/sim/$simulator/${simulator}_sim" || exit 1
+exec "build/release/tests/sim/$simulator/${simulator}_sim" "$@"

@@ -33,6 +33,8 @@ std::string stamp_in(const auto& txn) {
   return std::string(txn.table("stamps").get("k").value_or("none"));
 }
 
+constexpr const char* authorized = "Authorization: Bearer root\r\n";
+
 /// Keeps a command running on the other members, so that their votes for it are late.
 struct Gate {
   std::atomic<int> arrived = 0;
@@ -81,7 +83,7 @@ class Cluster {
         .change = [](Options& options) { options.command_timeout = 30s; },
         .serve = [this](DB& db, HttpOptions http) { return serve_http(db, std::move(http), routes_); }};
     const Address join = members_.empty() ? Address() : tested().address();
-    members_.push_back(std::make_unique<HttpServer>(HttpOptions(), 64u << 20, commands, join, setup));
+    members_.push_back(std::make_unique<HttpServer>(HttpOptions{.token = "root"}, 64u << 20, commands, join, setup));
   }
 
   redis::Commands redis_commands_ = redis::data_types();
@@ -126,7 +128,9 @@ using Reads = std::map<std::string, std::function<std::string()>>;
 /// One linearizable read for each path. Those that cannot show the stamp have names that begin with "other".
 Reads reads_of(HttpServer& server, Client& client) {
   DB& db = server.db();
-  const auto http = [&server](const char* target) { return [&server, target] { return server.ask("GET", target); }; };
+  const auto http = [&server](const char* target) {
+    return [&server, target] { return server.ask("GET", target, {}, authorized); };
+  };
   return {
       {"read",
        [&db] {
@@ -181,10 +185,11 @@ class Followers {
     const auto on_events = [&all = heard["client subscription"]](const ClientNews& news) { all.add(news.events); };
     remote_ = client.subscribe({.table = "stamps", .from = FeedPosition()}, on_events).value();
     watch_ = std::async(std::launch::async, [&server, &all = heard["http watch"]] {
-      server.listen("/tables/stamps?watch&consistency=local", "Connection: close\r\n", [&all](const std::string& text) {
-        all.add(text);
-        return has(text, agreed);
-      });
+      server.listen("/tables/stamps?watch&consistency=local", std::string(authorized) + "Connection: close\r\n",
+                    [&all](const std::string& text) {
+                      all.add(text);
+                      return has(text, agreed);
+                    });
     });
     awaiting_ = std::async(std::launch::async, [this, &all = heard["asio subscription"]] { await_changes(all); });
   }
@@ -259,7 +264,7 @@ void read_beside_late_votes(std::string_view own_stamp) {
   check_nothing_shows(early, own_stamp);
   check_nothing_shows(late, own_stamp);
   CHECK(client.get("stamps", "k", Consistency::local).value() == own_stamp);
-  CHECK(has(cluster.tested().ask("GET", "/tables/stamps/k?consistency=local"), own_stamp));
+  CHECK(has(cluster.tested().ask("GET", "/tables/stamps/k?consistency=local", {}, authorized), own_stamp));
 
   cluster.in_stamp.is_open = true;
   for (auto& one : answers) {

@@ -128,10 +128,26 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
     auto txn = database.begin_batch();
     if (!txn) return fail(txn.error());
     Batch batch(std::move(*txn),
-                {database, commands_, log_sink_, sessions_, voter_shapes_, requests_, replay_check_, earlier_runs_,
-                 command_, running_, safeguards_, deferred_work_, *monitor_, feed_.recording() ? &changes_ : nullptr,
-                 sink_ != nullptr || appends ? &effects_ : nullptr, appends ? &call_results_ : nullptr, batch_votes_,
-                 sink_ != nullptr, redoes_, records_},
+                {database,
+                 commands_,
+                 log_sink_,
+                 sessions_,
+                 voter_shapes_,
+                 requests_,
+                 replay_check_,
+                 earlier_runs_,
+                 command_,
+                 running_,
+                 safeguards_,
+                 deferred_work_,
+                 *monitor_,
+                 feed_.recording() ? &changes_ : nullptr,
+                 sink_ != nullptr || appends ? &effects_ : nullptr,
+                 appends ? &call_results_ : nullptr,
+                 batch_votes_,
+                 sink_ != nullptr,
+                 redoes_,
+                 records_},
                 applied_);
     const auto ran = batch.run_and_commit(entries);
     if (!ran && !can_run_again(ran.error())) return fail(ran.error());

@@ -239,7 +239,8 @@ TEST_CASE("routes: a follower that lags answers with old data only if the client
   std::optional<Site> leader;
   std::optional<Site> follower;
   shop::Gate gate;
-  leader.emplace(routes);
+  // Of two voters, the leader can be ahead only if it answers before the other one has confirmed.
+  leader.emplace(routes, HttpOptions(), [](Options& options) { options.confirm_answers = false; });
   follower.emplace(
       routes, HttpOptions(), [](Options& options) { options.election_timeout = 60s; }, counting(gate.waiter()),
       leader->address());

@@ -41,6 +41,14 @@ struct Agreeing : Supervised {
       all[i]->set_also([text, i](WriteTxn& txn) { static_cast<void>(txn.table("also").put("text", text(i))); });
     }
   }
+  /// Runs one command, and returns its entry.
+  Index write_entry() {
+    Index entry;
+    all[leader]->set_also([&](WriteTxn& txn) { entry = txn.index(); });
+    write(leader, 1);
+    all[leader]->set_also({});
+    return entry;
+  }
   std::size_t leader = 0;
   std::size_t follower = 0;
 };
@@ -294,8 +302,7 @@ TEST_CASE("without a majority and without confirmed answers, no member is fenced
 
 TEST_CASE("a member of a cluster whose replay changes results starts without serving, and heals (P8)") {
   Agreeing members;
-  members.write(members.leader, 1);
-  const Index entry = members[members.leader].status().applied_index;
+  const Index entry = members.write_entry();
   members.write(members.leader, 1);
   members.scheduler.run_for(100ms);
   members[members.follower].kill();
@@ -316,8 +323,8 @@ TEST_CASE("a member of a cluster whose replay changes results starts without ser
 TEST_CASE("a member that waits for its data after a start does not become leader, and its previous program can go on") {
   Agreeing members;
   SimMember& member = members[members.follower];
-  members.write(members.leader, 3);
-  const Index entry = members[members.leader].status().applied_index;
+  members.write(members.leader, 2);
+  const Index entry = members.write_entry();
   members.scheduler.run_for(20ms);
   members.write(members.leader, 1);
   members.scheduler.run_for(20ms);

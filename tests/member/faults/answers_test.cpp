@@ -173,12 +173,12 @@ TEST_CASE("the leader decides nothing that a member may have answered early") {
   members.check_settled_on("c");
 }
 
-TEST_CASE("the voters do not change twice while an entry waits for its majority") {
+TEST_CASE("no voter leaves while the voters differ about an entry") {
   Stamping members("abc");
   members[2].kill();
   members.begin(0, "stamp");
   members.scheduler.run_for(3s);
-  CHECK(members.ask(0, services::Change::remove(members[2].id())));
+  CHECK_FALSE(members.ask(0, services::Change::remove(members[2].id())));
   CHECK_FALSE(members.ask(0, services::Change::remove(members[1].id())));
   CHECK(members[0].status().decision.empty());
 }
