@@ -208,6 +208,33 @@ TEST_CASE("the Asio forms outlast a lost majority, and end when the database clo
   CHECK(!submitted.get());
 }
 
+TEST_CASE("without a majority, the timeout and the canceller still end a waiting call") {
+  Results results;
+  // No call of this test may last until one of these ordinary timeouts.
+  test::Cluster cluster(
+      2, [](Options& options) { options.command_timeout = 1h; }, queue_commands());
+  const std::size_t leader = cluster.leader();
+  DB& db = cluster[leader];
+  REQUIRE(db.migrate());
+  const DB::Canceller canceller;
+  results.wait(db, "asleep", 1, {.canceller = canceller});
+  let_waiters_settle(db);
+  cluster.stop(1 - leader);
+  results.wait(db, "mail", 2, {.timeout = 100ms});
+  results.wait(db, "mail", 3, {.canceller = canceller});
+  eventually([&] { return results.all().contains(2) && db.status().role != Role::leader; });
+  canceller.cancel();
+  results.wait(db, "mail", 4, {.timeout = 100ms});
+  eventually([&] { return results.all().size() == 4; });
+  const auto all = results.all();
+  CHECK(all.find(1)->second.error() == Errc::closed);
+  // The leader has logged the command, unless it had stepped down by then.
+  const Error sent = all.find(2)->second.error();
+  CHECK((sent == Errc::outcome_unknown || sent == Errc::timeout));
+  CHECK(all.find(3)->second.error() == Errc::outcome_unknown);
+  CHECK(all.find(4)->second.error() == Errc::timeout);
+}
+
 TEST_CASE("no waiter misses its job or takes two, while leaders are lost") {
   for (std::uint64_t seed = 1; seed <= 3; ++seed) {
     CAPTURE(seed);

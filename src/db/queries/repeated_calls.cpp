@@ -24,7 +24,7 @@ void RepeatedCalls::attempt(const std::shared_ptr<Call>& call) {
   const auto attempted = [this, call](Result<Bytes> result) {
     const auto span = call->repetition.pause_after(result);
     const auto& is_given_up = call->wanted.is_given_up;
-    const bool repeats = span && (call->repetition.may_take_effect() || !is_given_up || !is_given_up());
+    const bool repeats = span && !(is_given_up && is_given_up(call->repetition.may_take_effect()));
     if (!repeats || !pause(call, *span)) call->end(std::move(result));
   };
   const std::vector<std::string_view> args(call->wanted.args.begin(), call->wanted.args.end());

@@ -20,8 +20,8 @@ class RepeatedCalls {
     std::string name;
     std::vector<Bytes> args;
     Completion done;
-    /// If this returns true while no attempt can still take effect, the call is not repeated.
-    std::function<bool()> is_given_up = {};
+    /// If this returns true, the call is not repeated. Its argument says whether an earlier attempt may take effect.
+    std::function<bool(bool)> is_given_up = {};
   };
 
   explicit RepeatedCalls(detail::DbImpl& db) : db_(db) {}

@@ -9,6 +9,7 @@
 
 #include "base/assert.hpp"
 #include "base/log_sink.hpp"
+#include "base/printable.hpp"
 #include "client/until_known.hpp"
 #include "db/db_impl.hpp"
 #include "db/queries/repeated_calls.hpp"
@@ -23,8 +24,11 @@ constexpr std::size_t concurrent_turns_max = 256;
 /// These two limit the log entries of commands that may wait for the time to pass.
 constexpr std::chrono::milliseconds waiter_poll_interval{500};
 constexpr std::size_t groups_per_poll = 50;
-/// For how long an attempt is repeated while its outcome is unknown.
-constexpr std::chrono::minutes attempt_patience{1};
+/// For how long an attempt is repeated while its outcome is unknown, unless the deadline of its waiter comes first.
+constexpr std::chrono::milliseconds attempt_time_max = std::chrono::minutes(1);
+/// Without this time, a healthy cluster would answer outcome_unknown whenever a wait ends during an attempt, and always for a
+/// timeout of 0.
+constexpr std::chrono::milliseconds attempt_time_min = std::chrono::seconds(1);
 
 thread_local const WaitingCalls* current_waiting_calls = nullptr;
 
@@ -85,10 +89,12 @@ struct WaitingCalls::Waiter {
   /// A waiter is dropped only if the database closes, and never while an attempt may take effect.
   ~Waiter() {
     --inbox->waiters;
-    if (done) end(fail(Errc::shutting_down, "the database was closed while the call waited"));
+    if (!has_ended) end(fail(Errc::shutting_down, "the database was closed while the call waited"));
   }
 
+  /// Only the first result counts. Thread: any.
   void end(Result<Bytes> result) {
+    if (has_ended.exchange(true)) return;
     static_cast<void>(net::thrown_by([&] { std::exchange(done, nullptr)(std::move(result)); }));
   }
   bool is_cancelled() const { return options.canceller && options.canceller->is_cancelled(); }
@@ -100,7 +106,11 @@ struct WaitingCalls::Waiter {
   const Clock::time_point deadline;
   const std::uint64_t number;
   std::shared_ptr<void> cancellation;
+  std::atomic<bool> has_ended = false;
   Group* queued_in = nullptr;
+  // Of its last attempt:
+  Clock::time_point attempt_begun;
+  std::string request_id;
   bool had_unrecorded_failure = false;
 };
 
@@ -158,8 +168,7 @@ void WaitingCalls::run() {
       wake_invalidated();
       wake_polled();
       serve_woken();
-      while (!deadlines_.empty() && deadlines_.begin()->first.first <= Clock::now())
-        give_up(*deadlines_.begin()->second);
+      end_overdue();
     }
   });
   if (thrown) log_line(db_.options().log_sink, LogLevel::error, "no more calls can wait on this member: {}", *thrown);
@@ -171,7 +180,8 @@ void WaitingCalls::run() {
 WaitingCalls::Clock::time_point WaitingCalls::next_turn() const {
   const Clock::time_point now = Clock::now();
   if (!woken_.empty() && turns_ < turns_max_) return now;
-  const Clock::time_point next = polled_.empty() ? now + std::chrono::hours(1) : next_poll_;
+  Clock::time_point next = polled_.empty() ? now + std::chrono::hours(1) : next_poll_;
+  if (!cancelled_.empty()) next = std::min(next, cancelled_.begin()->first);
   return deadlines_.empty() ? next : std::min(next, deadlines_.begin()->first.first);
 }
 
@@ -187,7 +197,7 @@ void WaitingCalls::arrive(const Call& call, std::shared_ptr<Waiter> waiter) {
   if (waiter->options.canceller) {
     waiter->cancellation = waiter->options.canceller->listen([this, inbox = inbox_, weak = std::weak_ptr(waiter)] {
       inbox->post([this, weak] {
-        if (const auto cancelled = weak.lock(); cancelled && cancelled->queued_in != nullptr) give_up(*cancelled);
+        if (const auto cancelled = weak.lock(); cancelled) cancel(cancelled);
       });
     });
   }
@@ -223,6 +233,25 @@ void WaitingCalls::give_up(Waiter& waiter) {
                               group->last_error.empty() ? "" : ". Its last error was: ", group->last_error));
   dequeue(waiter)->end(fail(why));
   remove_if_unused(*group);
+}
+
+void WaitingCalls::cancel(const std::shared_ptr<Waiter>& waiter) {
+  if (waiter->queued_in != nullptr) return give_up(*waiter);
+  cancelled_.emplace(waiter->attempt_begun + attempt_time_min, waiter);
+}
+
+/// An attempt needs no check of its deadline here, because it has that as its own timeout.
+void WaitingCalls::end_overdue() {
+  const Clock::time_point now = Clock::now();
+  while (!deadlines_.empty() && deadlines_.begin()->first.first <= now) give_up(*deadlines_.begin()->second);
+  while (!cancelled_.empty() && cancelled_.begin()->first <= now) {
+    const std::shared_ptr<Waiter> waiter = cancelled_.extract(cancelled_.begin()).mapped().lock();
+    if (!waiter) continue;
+    waiter->end(fail(Errc::outcome_unknown,
+                     fmt::format("the call was cancelled, but its command may still take effect. To find out, repeat "
+                                 "it with the request id {}",
+                                 in_quotes(waiter->request_id, 255))));
+  }
 }
 
 /// Requires: the caller holds the group.
@@ -334,8 +363,14 @@ void WaitingCalls::attempt(Group& group, bool takes_turn) {
   }
   if (takes_turn) ++turns_;
   const std::shared_ptr<Waiter> waiter = dequeue(*group.waiters.begin()->second);
-  const CallOptions options{
-      .request_id = client::new_request_id(), .request_memory = attempt_patience, .caller = waiter->options.caller};
+  waiter->attempt_begun = Clock::now();
+  waiter->request_id = client::new_request_id();
+  const auto patience =
+      std::clamp(std::chrono::ceil<std::chrono::milliseconds>(waiter->deadline - waiter->attempt_begun),
+                 attempt_time_min, attempt_time_max);
+  CallOptions options{
+      .request_id = waiter->request_id, .request_memory = attempt_time_max, .caller = waiter->options.caller};
+  options.timeout = std::min<std::chrono::milliseconds>(patience, db_.options().command_timeout);
   const std::string logged_id = detail::Callers::own_request_id(options.caller, options.request_id);
   db_.call_monitor().watch(logged_id);
   auto done = [this, held = group.shared_from_this(), waiter, logged_id, takes_turn](Result<Bytes> result) {
@@ -350,9 +385,11 @@ void WaitingCalls::attempt(Group& group, bool takes_turn) {
     });
     if (!error) waiter->end(std::move(result));
   };
-  db_.repeated_calls().start({std::get<0>(*group.call), std::get<1>(*group.call), std::move(done),
-                              [&waiter = *waiter] { return waiter.is_over(); }},
-                             options, attempt_patience);
+  const auto is_given_up = [&waiter = *waiter](bool may_take_effect) {
+    return waiter.has_ended || (!may_take_effect && waiter.is_over());
+  };
+  db_.repeated_calls().start({std::get<0>(*group.call), std::get<1>(*group.call), std::move(done), is_given_up},
+                             options, patience);
 }
 
 /// Decides about a waiter whose attempt has had no effect.

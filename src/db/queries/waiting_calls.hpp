@@ -14,6 +14,7 @@
 // Invariants:
 // - A waiter is either queued in its group or owned by one attempt. It gets a new attempt only after the previous one is known to
 //   have had no effect, so its command succeeds at most once.
+// - A deadline or a cancellation ends a waiter even during an attempt, once that has had `attempt_time_min`.
 // - A group with queued waiters has an attempt under way, is in `woken_`, or is watched with the read set of its last failure.
 // - To WatchedReads, a run lasts from the first attempt of a group until none is under way. So it notes every change in between.
 #pragma once
@@ -65,6 +66,8 @@ class WaitingCalls {
   void enqueue(Group& group, std::shared_ptr<Waiter> waiter);
   std::shared_ptr<Waiter> dequeue(Waiter& waiter);
   void give_up(Waiter& waiter);
+  void cancel(const std::shared_ptr<Waiter>& waiter);
+  void end_overdue();
   void remove_if_unused(Group& group);
 
   void on_news(const News& news);
@@ -89,6 +92,8 @@ class WaitingCalls {
   bool has_feed_ = false;
   std::map<Call, std::shared_ptr<Group>> groups_;
   std::map<Deadline, Waiter*> deadlines_;  ///< of the queued waiters
+  /// The waiters that were cancelled during an attempt, by the time at which they end without its result.
+  std::multimap<Clock::time_point, std::weak_ptr<Waiter>> cancelled_;
   std::deque<std::weak_ptr<Group>> woken_;
   std::deque<std::weak_ptr<Group>> polled_;  ///< their commands have read something that the feed does not report
   Clock::time_point next_poll_;

@@ -113,7 +113,7 @@ Result<state::CallerName> detail::Callers::admit(const Caller& caller, const Rea
 }
 
 std::string detail::Callers::own_request_id(const Caller& caller, const std::string& id) {
-  if (id.empty() || id.size() > state::request_id_bytes_max) return id;
+  if (caller.name().empty() || id.empty() || id.size() > state::request_id_bytes_max) return id;
   const bool fits = caller.name().size() + 1 + id.size() <= state::request_id_bytes_max;
   if (state::CallerParts::of(caller.name()).user) {
     const std::string whole = fmt::format("{}\t{}", caller.name(), id);  // a user's name may contain `/`, but no tab

@@ -30,7 +30,7 @@ struct Callers {
   static Result<state::CallerName> admit(const Caller& caller, const ReadTxn& txn, const Declarations& program,
                                          std::string_view command, std::span<const std::string_view> args);
   /// Prefixes the request id with the caller's name, so that no caller can occupy or probe the ids of another. An empty
-  /// or overlong id is returned unchanged.
+  /// or overlong id is returned unchanged, and so is that of a caller without a name.
   static std::string own_request_id(const Caller& caller, const std::string& id);
 
  private:
