@@ -69,7 +69,9 @@ void report(const Connection& connection, const Arrival& arrival, unsigned statu
   if (arrival.visit && arrival.visit->endpoint != nullptr) route = arrival.visit->endpoint->name();
   if (arrival.routing.route != nullptr)
     route = std::string(arrival.parser.get().method_string()).append(" ").append(arrival.routing.path);
-  detail::count_request(connection.db, route, status, time);
+  const bool is_challenge = status == static_cast<unsigned>(beast::status::unauthorized) &&
+                            arrival.parser.get().count(beast::field::authorization) == 0;
+  detail::count_request(connection.db, route, status, is_challenge, time);
   if (!connection.options.log_requests) return;
   const model::Caller& caller = arrival.visit ? arrival.visit->caller : arrival.caller;
   detail::log_request(connection.db,

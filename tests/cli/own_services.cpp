@@ -13,8 +13,11 @@ namespace {
 using namespace flotilla;
 
 Commands commands() {
-  return Commands().add("say \"no\"\\",
-                        [](WriteTxn&, const Args&) -> Result<Bytes> { return fail(Errc::command_failed, "no"); });
+  return Commands()
+      .add("say \"no\"\\", [](WriteTxn&, const Args&) -> Result<Bytes> { return fail(Errc::command_failed, "no"); })
+      .add("refuse", [](WriteTxn&, const Args& args) -> Result<Bytes> {
+        return fail(Errc::command_failed, std::string(args[0]));
+      });
 }
 
 /// Sends back the first bytes of a client.

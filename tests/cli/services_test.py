@@ -42,6 +42,21 @@ class Services(ProgramCase):
         except urllib.error.HTTPError as error:
             return error.code
 
+    def error_of(self, port, path, body=None, token='sesame'):
+        headers = {'Content-Type': 'application/json', **({'Authorization': f'Bearer {token}'} if token else {})}
+        request = urllib.request.Request(f'http://127.0.0.1:{port}{path}', body and json.dumps(body).encode(), headers)
+        with self.assertRaises(urllib.error.HTTPError) as refused:
+            urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request)
+        with refused.exception as answer:
+            return json.load(answer)['error']
+
+    def serve_http(self, *words):
+        port, = free_ports(1)
+        (self.files / 'token').write_text('sesame')
+        self.serve('data', port, '--http-token', self.files / 'token', *words)
+        self.program.run('status', '--wait', '-c', f'127.0.0.1:{port}')
+        return port
+
     def test_early_connections_wait_for_the_service(self):
         ports = free_ports(2)
         words = '--cluster', ','.join(f'127.0.0.1:{port}' for port in ports), '--set', 'classify_timeout=50ms'
@@ -83,11 +98,8 @@ class Services(ProgramCase):
         self.assertEqual(member.wait(60), 0)
 
     def test_requests_are_counted_and_logged_without_what_the_client_has_sent(self):
-        port, = free_ports(1)
+        port = self.serve_http('--log-requests', '--log-format', 'json')
         address = f'127.0.0.1:{port}'
-        (self.files / 'token').write_text('sesame')
-        self.serve('data', port, '--log-requests', '--log-format', 'json', '--http-token', self.files / 'token')
-        self.program.run('status', '--wait', '-c', address)
         self.assertEqual(self.get(port, '/notes/private?q=private'), 404)
         self.assertEqual(self.get(port, '/private', 'sesame'), 404)
         self.assertEqual(self.get(port, '/tables/private/private'), 401)
@@ -104,6 +116,26 @@ class Services(ProgramCase):
 
         self.start('top', 'top', '-c', address)
         wait_until('top shows the route', lambda: self.get(port, '/notes/1') and 'GET /notes/{id}' in self.log('top'))
+
+    def test_bad_requests_do_not_hide_the_failures_of_commands(self):
+        port = self.serve_http()
+        self.error_of(port, '/commands/refuse', ['no'])
+        for _ in range(70):
+            self.error_of(port, '/nope')
+        self.error_of(port, '/tables', token='wrong')
+        self.error_of(port, '/', token=None)
+        failures = json.loads(self.get(port, '/status/calls', 'sesame'))['recent_failures']
+        self.assertEqual([(one['name'], one['error']) for one in failures],
+                         [('GET /tables', '401'), *[('other', '404')] * 48, ('refuse', 'command_failed')])
+
+    def test_an_error_that_is_cut_within_a_character_stays_text(self):
+        port = self.serve_http()
+        for length in range(4092, 4097):
+            whole = 'x' * length + '\N{SAILBOAT}\N{CANOE}'
+            for text in whole, whole.replace('\N{SAILBOAT}', ''):
+                self.assertEqual(self.error_of(port, '/commands/refuse', [text]),
+                                 text.encode()[:4096].decode(errors='ignore'))
+        self.assertEqual(self.error_of(port, '/commands/refuse', [{'base64': 'Y2Fm6Q=='}]), {'base64': 'Y2Fm6Q=='})
 
 
 if __name__ == '__main__':

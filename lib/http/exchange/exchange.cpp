@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "encoding/error_text.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "flotilla/detail/long_jobs.hpp"
 #include "flotilla/model/errors.hpp"
@@ -60,7 +61,7 @@ beast::status status_of(const Error& error) {
 static std::string error_fields(const Error& error) {
   const auto parts = detail::parts_of_error(error);
   const std::string typed = parts ? fmt::format(R"(,"name":{},"data":{})", json(parts->name), parts->json) : "";
-  return fmt::format(R"("error":{}{})", json(error.message()), typed);
+  return fmt::format(R"("error":{}{})", json(encoding::without_cut_character(error.message())), typed);
 }
 
 static std::string code_name(const Error& error) {

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "encoding/error_text.hpp"
 #include "flotilla/detail/failed_timer.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/json.hpp"
@@ -61,7 +62,8 @@ Reply console_timers(const Exchange& exchange, const ReadTxn& txn) {
   for (const detail::FailedTimer& one : page.timers) {
     if (failed.size() == shown_timers) break;
     failed.push_back(fmt::format(R"({{{},"failed_us":{},"message":{}}})", timer_fields(one.timer, one.parameters),
-                                 one.failed_at.time_since_epoch().count(), json_text(one.message)));
+                                 one.failed_at.time_since_epoch().count(),
+                                 json_text(encoding::without_cut_character(one.message))));
   }
   return make_reply(
       beast::status::ok, "application/json",

@@ -16,6 +16,7 @@
 #include "base/assert.hpp"
 #include "base/command_label.hpp"
 #include "base/log_sink.hpp"
+#include "encoding/error_text.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "flotilla/model/errors.hpp"
 #include "flotilla/selection.hpp"
@@ -46,8 +47,7 @@ constexpr std::uint64_t milestone_entries = 1024;
 constexpr std::uint64_t second = 1'000'000;
 /// Consumers get only what the members have compared, so members with a journal have further milestones.
 constexpr std::uint64_t journal_milestone_time = second / 20;
-/// Error texts of commands are cut to this length, for the caller and in the session.
-constexpr std::size_t error_text_bytes_max = 4096;
+using encoding::error_text_bytes_max;
 
 /// The error of a command as all members keep it. Every code but these three says something about the call or the
 /// member, for example whether to repeat the call. Only the library knows that, so a command cannot return it.

@@ -1,6 +1,8 @@
 #include "state/apply/call_stats.hpp"
 
+#include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <vector>
 
 #include "flotilla/model/errors.hpp"
@@ -21,7 +23,14 @@ void CallStats::add_failure(Series& series, std::string error, Index entry) {
   const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch());
   const std::lock_guard lock(mutex_);
   recent_failures_.push_front({series.kind_, series.name_, now, std::move(error), entry.value});
-  if (recent_failures_.size() > recent_failures_max) recent_failures_.pop_back();
+  if (recent_failures_.size() <= recent_failures_max) return;
+  // The kind with the most failures loses its oldest one, so that bad HTTP requests cannot hide the failures of commands.
+  const std::string_view kind = std::ranges::max({route, query, command}, {}, [this](std::string_view one) {
+    return std::ranges::count(recent_failures_, one, &Metrics::Failure::kind);
+  });
+  const auto oldest =
+      std::ranges::find(recent_failures_.rbegin(), recent_failures_.rend(), kind, &Metrics::Failure::kind);
+  recent_failures_.erase(std::prev(oldest.base()));
 }
 
 void CallStats::report(Metrics& metrics) const {
