@@ -140,6 +140,9 @@ class Timers(AdminCase):
         self.assertIn('users', first['message'])
         self.assertNotIn('\x1b', self.ask(member, 'timers', 'failed'))
         self.assertIn("3 timers have failed: 3 of 'relocate'", self.ask(member, 'status'))
+        for action in 'retry', 'drop':
+            self.assertIn('of the command "relocat"', self.refused(member, 'timers', action, '--command', 'relocat'))
+        self.assertIn(f'timers drop {second["id"]}', self.refused(member, 'timers', 'cancel', second['id']))
         self.assertEqual(self.ask(member, 'timers', 'drop', second['id']), 'Dropped 1 timer.\n')
         self.assertIn('There is no failed timer', self.refused(member, 'timers', 'retry', second['id']))
         for crash in member.kill, member.kill_and_lose_redo_log:

@@ -14,6 +14,7 @@
 #include "cli/common/bytes.hpp"
 #include "cli/common/connection.hpp"
 #include "cli/common/report.hpp"
+#include "encoding/error_text.hpp"
 #include "flotilla/detail/failed_timer.hpp"
 #include "flotilla/encoding.hpp"
 #include "state/apply/timer_admin.hpp"
@@ -41,7 +42,7 @@ the timers of migrations or of the Redis server. A token needs the permission `a
 
 JSON has the names id, due_us, command, typed and arguments. A failed timer also has failed_us, index, code and message.
 
-Exit status: 0 done; 1 refused, or an ID has no timer; 64 wrong usage.)";
+Exit status: 0 done; 1 refused, an ID has no timer, or there is none to retry or drop; 64 wrong usage.)";
 
 constexpr std::chrono::seconds cancel_timers_timeout{30};
 /// The result of a call lists the missing ids. It must stay small, because a member can answer a repeated call only if
@@ -111,15 +112,16 @@ std::string timer_line(const detail::Timer& timer, std::string_view parameters, 
 std::string failed_timer_lines(const detail::FailedTimer& failed, bool as_json) {
   std::string line = timer_line(failed.timer, failed.parameters, as_json);
   const std::uint64_t time = microseconds_of(failed.failed_at);
+  const std::string_view message = encoding::without_cut_character(failed.message);
   if (!as_json)
     return fmt::format("{}\n  failed at {}, in entry {}: {}\n", line, time_text(time), failed.index,
-                       printable(failed.message));
+                       printable(message));
   line.back() = ',';
   return line +
          object({{"failed_us", json(time)},
                  {"index", json(failed.index)},
                  {"code", json(std::uint64_t{failed.code})},
-                 {"message", json_bytes(failed.message)}})
+                 {"message", json_bytes(message)}})
              .substr(1) +
          "\n";
 }
@@ -162,6 +164,11 @@ Result<void> retry_or_drop(Client& client, const detail::FailedTimer& failed, bo
 int retry_or_drop_timers(Client& client, const TimerArguments& args) {
   auto failed = fetch_failed_timers(client, args.command);
   if (!failed) return refuse(failed.error());
+  if (args.ids.empty() && failed->timers.empty()) {
+    print(stderr, fmt::format("There is no failed timer of the command {}. `flotilla timers failed` lists all.\n",
+                              in_quotes(args.command)));
+    return Exit::refused;
+  }
   const bool retries = args.action == "retry";
   std::set<std::string> missing(args.ids.begin(), args.ids.end());
   std::size_t count = 0;
@@ -233,14 +240,25 @@ Result<void> cancel_timers_with_ids(Client& client, const std::set<std::string>&
   return {};
 }
 
+void explain_missing_timers(Client& client, const std::vector<Bytes>& ids) {
+  const auto failed = fetch_failed_timers(client, "").value_or(detail::FailedTimerPage()).timers;
+  for (const Bytes& id : ids) {
+    const std::string text = timer_id_text(id);
+    if (std::ranges::any_of(failed, [&](const detail::FailedTimer& one) { return one.timer.id == id; })) {
+      print(stderr, fmt::format("The timer {0} has run and failed. `flotilla timers drop {0}` forgets it.\n", text));
+    } else {
+      print(stderr, fmt::format("There is no timer {}. It may have run, or have been cancelled.\n", text));
+    }
+  }
+}
+
 int cancel_waiting_timers(Client& client, const TimerArguments& args) {
   state::CancelledTimers total;
   const auto done = args.ids.empty() ? cancel_timers_of_command(client, args.command, total)
                                      : cancel_timers_with_ids(client, {args.ids.begin(), args.ids.end()}, total);
   if (done || total.count > 0)
     print(stdout, fmt::format("Cancelled {} {}.\n", total.count, total.count == 1 ? "timer" : "timers"));
-  for (const Bytes& id : total.missing)
-    print(stderr, fmt::format("There is no timer {}. It may have run, or have been cancelled.\n", timer_id_text(id)));
+  if (!total.missing.empty()) explain_missing_timers(client, total.missing);
   if (!done) return refuse(done.error());
   return total.missing.empty() ? Exit::done : Exit::refused;
 }
