@@ -9,6 +9,7 @@
 #include "flotilla/model.hpp"
 #include "flotilla/model/decimal.hpp"
 #include "flotilla/model/import.hpp"
+#include "flotilla/redis.hpp"
 #include "flotilla/standard.hpp"
 
 namespace ledger {
@@ -63,6 +64,7 @@ constexpr auto links = model::table<Link, Nothing>("links");
 int main(int count, char** words) {
   using namespace ledger;
   flotilla::Commands commands = flotilla::standard_commands();
+  commands.add(flotilla::redis::data_types().for_database());  // the tests start a member with all services
   commands.add(lines, indexed, links);
   commands.add(model::import_into(lines)).add(model::import_into(indexed)).add(model::import_into(links));
   return flotilla::run_command_line(count, words, commands);
