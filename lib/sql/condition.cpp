@@ -67,6 +67,11 @@ bool Condition::narrow(sqlite3_value* value, ValueFilter& filter) const {
       return narrow_ranks(comparison, {static_cast<std::uint64_t>(number) + column->zero}, filter);
   }
   const Datum given = datum_for(*column, value);
+  if (read_as != nullptr) {
+    filter.read_as = read_as;
+    filter.sought = given.is_number() ? given.quoted() : given.bytes;
+    return given.type != Datum::Type::null;
+  }
   if (given.type == Datum::Type::null || (column->notation && given.bytes == Notation::other_text)) return false;
   const auto mismatch = [&] {
     if (has_own_collation || given.type != Datum::Type::text) refuse_comparison(*column, given);

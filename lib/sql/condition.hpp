@@ -28,6 +28,7 @@ struct ValueFilter {
     most = column.rank_max;
     equal.is_set = low.is_set = high.is_set = false;
     number.reset();
+    read_as = nullptr;
     admits_null = admits_values = true;
   }
   bool admits(const Column& column, Cell& cell) const {
@@ -46,6 +47,9 @@ struct ValueFilter {
   /// Set if a text column is compared with this integer. SQLite does not say whether it compares the two as texts or as
   /// numbers, so '007' may equal 7.
   std::optional<std::int64_t> number;
+  /// Set if a text column is compared with a value of this notation, which `sought` then spells. Only a hash table uses them.
+  const Notation* read_as = nullptr;
+  std::string sought;
 };
 
 struct Condition {
@@ -60,9 +64,10 @@ struct Condition {
 
   const Column* column = nullptr;
   Operator comparison = equal;
-  bool has_own_collation = true;  ///< otherwise, it is an `=` on the bytes of the shown text
+  bool has_own_collation = true;  ///< otherwise, it is an `=` that a text which is no value merely fails
   bool is_literal = false;
-  bool matches_null = false;  ///< it is IS rather than =
+  bool matches_null = false;          ///< it is IS rather than =
+  const Notation* read_as = nullptr;  ///< the column is a text, and any spelling of the value is equal
 };
 
 }  // namespace flotilla::sql

@@ -6,6 +6,8 @@
 #include <functional>
 #include <new>
 
+#include "sql/notation.hpp"
+
 namespace flotilla::sql {
 namespace {
 
@@ -34,13 +36,19 @@ std::uint64_t hash_of_bytes(const Column& column, std::string_view bytes) {
   return std::hash<std::string_view>()(bytes);
 }
 
+std::uint64_t hash_of_value(const Notation& notation, std::string_view text) {
+  return std::hash<std::string>()(notation.sort_key(text).value_or(Bytes(text)));
+}
+
 }  // namespace
 
-std::uint64_t hash_with(std::uint64_t hash, const Column& column, Cell& cell) {
+std::uint64_t hash_with(std::uint64_t hash, const Column& column, const ValueFilter& filter, Cell& cell) {
+  if (filter.read_as != nullptr) return mixed(hash, hash_of_value(*filter.read_as, cell.bytes));
   return mixed(hash, column.has_rank() ? cell.rank : hash_of_bytes(column, column.bytes_of(cell)));
 }
 
 std::optional<std::uint64_t> hash_with(std::uint64_t hash, const Column& column, const ValueFilter& filter) {
+  if (filter.read_as != nullptr) return mixed(hash, hash_of_value(*filter.read_as, filter.sought));
   if (column.has_rank()) return mixed(hash, filter.least);
   if (filter.equal.is_set) return mixed(hash, hash_of_bytes(column, filter.equal.bytes));
   if (!filter.number || *filter.number > hashed_integer_max || *filter.number < -hashed_integer_max)

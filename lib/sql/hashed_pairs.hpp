@@ -13,7 +13,7 @@ namespace flotilla::sql {
 
 /// These mix a value into a hash. Every cell that may equal the filter's value gives the same hash as the filter. The
 /// second function returns nullopt if it cannot guarantee that.
-std::uint64_t hash_with(std::uint64_t hash, const Column& column, Cell& cell);
+std::uint64_t hash_with(std::uint64_t hash, const Column& column, const ValueFilter& filter, Cell& cell);
 std::optional<std::uint64_t> hash_with(std::uint64_t hash, const Column& column, const ValueFilter& filter);
 
 class HashedPairs {

@@ -126,4 +126,11 @@ int Notation::compare(std::string_view left, std::string_view right) const {
   return first.number == second.number ? order_of(first.rest, second.rest) : order_of(first.number, second.number);
 }
 
+int Notation::compare_leniently(std::string_view left, std::string_view right) const {
+  if (const int order = left.compare(right); order == 0 || (is_canonical(left) && is_canonical(right))) return order;
+  const auto first = sort_key(left);
+  const auto second = sort_key(right);
+  return first || second ? order_of(first, second) : left.compare(right);
+}
+
 }  // namespace flotilla::sql

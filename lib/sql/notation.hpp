@@ -3,6 +3,8 @@
 // every spelling of a value, and refuses a text that is not a value.
 #pragma once
 
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -29,6 +31,8 @@ class Notation {
 
   /// The name of the collation. Columns of the same type share it.
   const std::string& name() const { return name_; }
+  /// The name of the collation that also takes texts which are no values. It is for a join with a text column.
+  std::string lenient_name() const { return name_ + "_or_text"; }
   std::string form() const;
 
   void write(encoding::Int128 number, std::string& text) const {
@@ -42,6 +46,8 @@ class Notation {
   [[noreturn]] void refuse_text(std::string_view text) const;
   /// Throws if a text is not of form().
   int compare(std::string_view left, std::string_view right) const;
+  /// Sorts the texts that are not of form() first, by their bytes.
+  int compare_leniently(std::string_view left, std::string_view right) const;
 
  private:
   /// Whether the text is valid and in our own spelling, in which texts sort as their values do. It may return false for
@@ -54,5 +60,8 @@ class Notation {
   std::string name_;
   std::string shape_;  ///< our own spelling with 0 for each digit; empty if it has no fixed shape
 };
+
+/// By their names.
+using Notations = std::map<std::string, std::shared_ptr<const Notation>, std::less<>>;
 
 }  // namespace flotilla::sql

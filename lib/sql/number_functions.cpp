@@ -34,6 +34,13 @@ bool is_int64(const Number& number) {
   return number.form == Number::Form::integer && number.numerator >= INT64_MIN && number.numerator <= INT64_MAX;
 }
 
+bool is_shortest_text_of(const Number& number, double real) {
+  if (!number.is_exact() || number.is_short()) return number.is_exact();
+  const MaybeNumber printed = Number::of_digits(real);
+  const Number error = printed ? number - *printed : number;
+  return error.is_exact() && error.sign() == 0;
+}
+
 void give_number(sqlite3_context* to, const Number& number, formula::Outcome outcome) {
   if (outcome == formula::fraction) return sqlite3_result_blob(to, &number, sizeof number, SQLITE_TRANSIENT);
   if (is_int64(number)) return sqlite3_result_int64(to, static_cast<std::int64_t>(number.numerator));
@@ -44,10 +51,11 @@ void give_number(sqlite3_context* to, const Number& number, formula::Outcome out
     return give_text(to, fmt::format("{:020}", static_cast<std::uint64_t>(number.numerator)));
   }
   double real = number.to_double();
-  const bool must_be_exact = outcome == formula::exact || outcome == formula::compared;
+  const bool must_be_exact = outcome == formula::exact || outcome == formula::compared ||
+                             (outcome == formula::shown && !is_shortest_text_of(number, real));
   if (must_be_exact && number.form != Number::Form::floating && !number.is_short()) {
     const Number error = number - Number::of_double(real);
-    if (outcome == formula::exact || error.form == Number::Form::rounded) {
+    if (outcome != formula::compared || error.form == Number::Form::rounded) {
       refuse(fmt::format(
           "a result near {} has more than 15 digits, so SQLite would round it. Write round(..., 2) around the "
           "calculation, use the columns NAME_units, or CAST an operand AS REAL",

@@ -39,7 +39,17 @@ std::optional<Condition::Operator> operator_of(int op) {
   }
 }
 
-std::vector<Constraint> usable_constraints(const Relation& relation, sqlite3_index_info& info) {
+/// Returns the notation whose lenient collation this is, if the column has that notation or is a text.
+const Notation* lenient_notation(const std::string& collation, const Column& column, const Notations& collations) {
+  const auto named = collations.find(collation);
+  if (named == collations.end() || named->second->name() == collation) return nullptr;
+  const bool fits =
+      column.notation ? column.notation->name() == named->second->name() : column.kind == Column::Kind::text;
+  return fits ? named->second.get() : nullptr;
+}
+
+std::vector<Constraint> usable_constraints(const Relation& relation, const Notations& collations,
+                                           sqlite3_index_info& info) {
   std::vector<Constraint> all;
   for (int at = 0; at < info.nConstraint; ++at) {
     const auto& [position, op, is_usable, ignored] = info.aConstraint[at];
@@ -54,12 +64,26 @@ std::vector<Constraint> usable_constraints(const Relation& relation, sqlite3_ind
     const std::string collation = tests_null ? "" : folded_name(sqlite3_vtab_collation(&info, at));
     // Keys are sorted in the column's own collation, so a range in any other one cannot use them.
     const bool is_own = tests_null || collation == (column.notation ? column.notation->name() : "binary");
-    if (!is_own && (collation != "binary" || comparison != Condition::equal)) continue;
+    const Notation* const lenient = lenient_notation(collation, column, collations);
+    if (!is_own && ((collation != "binary" && lenient == nullptr) || comparison != Condition::equal)) continue;
     if (column.kind == Column::Kind::json && op != SQLITE_INDEX_CONSTRAINT_EQ) continue;
     sqlite3_value* literal = nullptr;
     if (!tests_null) sqlite3_vtab_rhs_value(&info, at, &literal);
-    const Condition condition{&column, *comparison, is_own, literal != nullptr, matches_null && column.may_be_null()};
+    const Condition condition{&column,
+                              *comparison,
+                              is_own,
+                              literal != nullptr,
+                              matches_null && column.may_be_null(),
+                              column.notation ? nullptr : lenient};
     all.push_back({condition, at, sqlite3_vtab_in(&info, at, -1) != 0});
+  }
+  // A cell has only one hash. So a condition that reads a text as a value gives way to any other `=` on that text.
+  for (auto one = all.begin(); one != all.end();) {
+    const auto is_rival = [&](const Constraint& other) {
+      return &other != &*one && other.condition.column == one->condition.column &&
+             other.condition.comparison == Condition::equal;
+    };
+    one = one->condition.read_as != nullptr && std::ranges::any_of(all, is_rival) ? all.erase(one) : one + 1;
   }
   return all;
 }
@@ -166,7 +190,8 @@ std::optional<Candidate> candidate_for(const Relation& relation, const AccessPat
   std::vector<std::size_t> served;
   for (const KeyPart& part : path.parts) {
     const auto fixes = [&](const Constraint& one) {
-      return one.condition.comparison == Condition::equal && one.condition.column->cell == part.column.cell;
+      return one.condition.comparison == Condition::equal && one.condition.column->cell == part.column.cell &&
+             one.condition.read_as == nullptr;
     };
     if (std::ranges::none_of(constraints, fixes)) break;
     add_once(served, part.column.cell);
@@ -182,7 +207,8 @@ std::optional<Candidate> candidate_for(const Relation& relation, const AccessPat
     add_once(plan.tested, cell);
     if (!condition.matches_null) add_once(plan.present, cell);
     if (condition.comparison == Condition::equal && !condition.matches_null) add_once(plan.equal, cell);
-    const bool bounds = plan.fixed < path.parts.size() && path.parts[plan.fixed].column.cell == cell;
+    const bool bounds =
+        plan.fixed < path.parts.size() && path.parts[plan.fixed].column.cell == cell && condition.read_as == nullptr;
     plan.is_bounded = plan.is_bounded || bounds;
     if (!bounds && !has(served, cell)) add_once(plan.filtered, cell);
   }
@@ -207,9 +233,9 @@ std::string Plan::text() const {
   return is_ordered || path->index != nullptr ? "scan in the order of " + way : "scan";
 }
 
-Plan choose_plan(const ReadTxn& txn, const Relation& relation, Statistics& statistics, bool allows_in_lists,
-                 sqlite3_index_info& info) {
-  std::vector<Constraint> constraints = usable_constraints(relation, info);
+Plan choose_plan(const ReadTxn& txn, const Relation& relation, Statistics& statistics, const Notations& collations,
+                 bool allows_in_lists, sqlite3_index_info& info) {
+  std::vector<Constraint> constraints = usable_constraints(relation, collations, info);
   if (!allows_in_lists)
     std::erase_if(constraints, [](const Constraint& one) { return one.is_list && !one.condition.column->is_number(); });
   Candidate best;

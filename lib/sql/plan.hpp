@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "sql/condition.hpp"
+#include "sql/notation.hpp"
 #include "sql/statistics.hpp"
 
 struct sqlite3_index_info;
@@ -45,7 +46,7 @@ struct Plan {
 };
 
 /// Returns the cheapest plan, and fills in the outputs of `info` for SQLite.
-Plan choose_plan(const ReadTxn& txn, const Relation& relation, Statistics& statistics, bool allows_in_lists,
-                 sqlite3_index_info& info);
+Plan choose_plan(const ReadTxn& txn, const Relation& relation, Statistics& statistics, const Notations& collations,
+                 bool allows_in_lists, sqlite3_index_info& info);
 
 }  // namespace flotilla::sql

@@ -180,7 +180,7 @@ bool Scan::look_up(std::uint64_t hash) {
       decoded_ = 0;
       if (std::ranges::any_of(plan_->equal, [this](std::size_t at) { return cell(at).is_null; })) continue;
       std::uint64_t own = 0;
-      for (const std::size_t at : plan_->equal) own = hash_with(own, relation_.columns[at], cells_[at]);
+      for (const std::size_t at : plan_->equal) own = hash_with(own, relation_.columns[at], filters_[at], cells_[at]);
       hashed.add(own, pair_);
     }
     hashed.link();

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "sql/catalogue.hpp"
+#include "sql/notation.hpp"
 #include "sql/number.hpp"
 #include "sql/scan.hpp"
 
@@ -40,7 +41,7 @@ struct Session {
   Run* run = nullptr;
   Prepared* prepared = nullptr;
   bool is_declaring = false;  ///< SQLite also asks the authorizer about the definition of a virtual table
-  std::map<std::string, std::shared_ptr<const Notation>, std::less<>> collations;
+  Notations collations;
   /// The virtual tables that statements have used, by their names in lowercase.
   std::map<std::string, const Relation*, std::less<>> relations;
   std::vector<Number> formula_stack;  ///< kept between calls for its memory

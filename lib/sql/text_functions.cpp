@@ -90,6 +90,12 @@ void give_checked_modifier(sqlite3_context* to, Arguments arguments) {
   sqlite3_result_value(to, arguments[0]);
 }
 
+/// Takes a message and a value, and refuses with that message if the value is a text that is not a number.
+void give_only_number(sqlite3_context* to, Arguments arguments) {
+  if (sqlite3_value_numeric_type(arguments[1]) == SQLITE_TEXT) refuse(std::string(datum_of(arguments[0]).bytes));
+  sqlite3_result_value(to, arguments[1]);
+}
+
 }  // namespace
 
 bool is_time_modifier(std::string_view text, int sqlite_version) {
@@ -138,6 +144,7 @@ void add_text_functions(sqlite3* connection, Session& session) {
   add_function<give_within_second>(connection, session, "flotilla_within_second", 1);
   add_function<give_duration_count>(connection, session, "flotilla_duration", 2);
   add_function<give_checked_modifier>(connection, session, "flotilla_modifier", 1);
+  add_function<give_only_number>(connection, session, "flotilla_only_number", 2);
   add_plain_collation<compare_time_texts>(connection, session, "flotilla_time");
 }
 

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -40,6 +41,8 @@ class Typer {
     bool is_hidden = false;
     bool is_shared = false;           ///< USING has joined it to an earlier column, which stands for both
     std::optional<Type> joined = {};  ///< the type of that earlier column, if it may have either value
+    std::string steps = {};           ///< its calculation, until core() knows whether another expression uses it
+    mutable bool is_used = false;
   };
   using Fields = std::vector<Field>;
   struct Source {
@@ -78,7 +81,12 @@ class Typer {
     std::string steps = {};
     std::string* selected = nullptr;  ///< for the column of a subquery, the text that selects it
   };
-  enum class Comparison : std::uint8_t { equality, order, list };
+  enum class Comparison : std::uint8_t {
+    equality,
+    join,  ///< an `=` that ON or WHERE requires, so that no expression encloses it
+    order,
+    list
+  };
 
   // typing.cpp
   Fields select(const syntax::Select& whole, Scope* outer, Common* defined = nullptr);
@@ -130,6 +138,8 @@ class Typer {
   void round_for_format(std::span<Operand> arguments);
 
   // typing_comparisons.cpp
+  /// Takes the condition of ON or WHERE.
+  void require(const Expression& condition, Scope& scope);
   Operand comparison(const Expression& expression, Scope& scope);
   void compare_rows(const Expression& expression, Comparison how, Scope& scope);
   std::vector<Operand> row(const Expression& expression, bool is_list, Scope& scope,
@@ -155,6 +165,7 @@ class Typer {
   std::string mistake_;  ///< the first one. It counts only if the assumptions hold
   std::map<std::string, std::shared_ptr<const Notation>> notations_;
   std::map<const Relation*, Fields> table_fields_;
+  std::set<const Expression*> required_;  ///< the comparisons that may be a Comparison::join
   std::size_t added_collations_ = 0;
   std::size_t expressions_ = 0;
   unsigned depth_ = 0;  ///< of expressions and subqueries, also through common tables

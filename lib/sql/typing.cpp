@@ -17,6 +17,12 @@ bool is_same_type(const Type& one, const Type& other) {
          one.is_stored == other.is_stored && one.is_quoted == other.is_quoted && one.is_boolean == other.is_boolean;
 }
 
+bool is_sum_of_column(const syntax::Expression& expression) {
+  using enum syntax::Expression::Kind;
+  return expression.kind == call && expression.name == "sum" && expression.operands.size() == 1 &&
+         expression.operands[0].bare().kind == column;
+}
+
 /// Returns the type of a column of a compound SELECT.
 Type type_of_parts(const std::vector<Type>& parts) {
   Type all = Type::of_any(parts);
@@ -139,16 +145,19 @@ Typer::Fields Typer::core(const syntax::Core& own, std::span<const syntax::Order
   for (const syntax::Window& named : own.windows) window(named, scope);
   add_results(own, scope);
   for (const Join& join : joins) {
-    if (join.reference->condition) value(*join.reference->condition, scope);
+    if (join.reference->condition) require(*join.reference->condition, scope);
   }
-  if (own.where) value(*own.where, scope);
+  if (own.where) require(*own.where, scope);
   for (const Expression& term : own.group) sort_term(term, scope, false, true);
   if (own.having) value(*own.having, scope);
   for (const syntax::OrderTerm& term : order) sort_term(term.expression, scope, true, true);
   for (Field& result : scope.results) {
-    if (!own.is_distinct || result.expression == nullptr) continue;
-    Operand operand{result.type, result.expression->span};
-    collate(operand, false);
+    if (result.expression == nullptr) continue;
+    Operand operand{result.type, result.expression->span, std::exchange(result.steps, {})};
+    const bool is_final = depth_ == 1 && !result.is_used;
+    // The sum of a column has the same limit as its values.
+    finish(operand, is_final && !is_sum_of_column(result.expression->bare()) ? formula::shown : formula::exact);
+    if (own.is_distinct) collate(operand, false);
     result.type = operand.type;
   }
   if (scope.sources.size() == 1 && scope.sources[0].relation != nullptr && own.from[0].nested.empty() &&
@@ -291,8 +300,12 @@ void Typer::add_results(const syntax::Core& own, Scope& scope) {
                                : named->kind == Expression::Kind::column
                                    ? named->name
                                    : folded_name(std::string(rewrite_.source(result.expression->span)));
-      results.push_back({result.name.value_or(name), value(*result.expression, scope).type, &*result.expression,
-                         result.name.has_value()});
+      Operand operand = open(*result.expression, scope);
+      results.push_back({.name = result.name.value_or(name),
+                         .type = operand.type,
+                         .expression = &*result.expression,
+                         .has_alias = result.name.has_value(),
+                         .steps = std::move(operand.steps)});
     }
     for (const Source& source : result.expression ? std::span<const Source>() : scope.sources) {
       if (result.name && result.name != source.name && result.name != source.group_name) continue;
@@ -343,7 +356,7 @@ Typer::Field* Typer::result_for(const Expression& term, Fields& results, bool pr
 Type Typer::sort_term(const Expression& term, Scope& scope, bool is_order, bool may_name_result) {
   Field* const named = may_name_result ? result_for(term, scope.results, is_order) : nullptr;
   Operand operand = named != nullptr ? Operand{named->type, term.span} : open(term, scope);
-  finish(operand);
+  finish(operand, formula::shown);
   collate(operand, is_order, named);
   return operand.type;
 }

@@ -42,6 +42,17 @@ std::string Typer::source_of(const Operand& operand) const {
   return source.size() <= shown_max ? std::string(source) : std::string(source.substr(0, shown_max)) + "...";
 }
 
+void Typer::require(const Expression& condition, Scope& scope) {
+  for (std::vector<const Expression*> left{&condition}; !left.empty();) {
+    const Expression& one = left.back()->bare();
+    left.pop_back();
+    if (one.kind != Expression::Kind::binary) continue;
+    if (is_among(one.name, "= ==")) required_.insert(&one);
+    if (one.name == "and") left.insert(left.end(), {&one.operands.front(), &one.operands.back()});
+  }
+  value(condition, scope);
+}
+
 Typer::Operand Typer::comparison(const Expression& expression, Scope& scope) {
   Operand result{{.kind = Kind::integer, .scale = 0, .is_boolean = true}};
   const bool is_in = expression.kind == Expression::Kind::in;
@@ -73,7 +84,7 @@ Typer::Operand Typer::comparison(const Expression& expression, Scope& scope) {
                     "elements, or = {0} for that text",
                     source_of(operands[1])));
   }
-  compare(operands, how);
+  compare(operands, required_.contains(&expression) ? Comparison::join : how);
   return result;
 }
 
@@ -232,11 +243,15 @@ void Typer::compare_notated(std::span<Operand> operands, Comparison how) {
   const Type notated =
       std::ranges::find(operands, Kind::notated, [](const Operand& one) { return one.type.kind; })->type;
   Operand& left = operands[0];
+  const auto has_added = [](const Operand& one) { return one.type.collation == Collation::added; };
   for (Operand& operand : operands) {
     // A stored text may be anything, so one that is no such value is merely unequal.
     if (how == Comparison::order || operand.type.kind != Kind::text || !operand.type.is_column) continue;
-    if (notated.column->kind == Column::Kind::enumeration && &operand == &left) return;  // a name has one spelling
-    wrap(operand, fmt::format("flotilla_value_or_other('{}', ", collation_of(notated)));
+    const std::string name = collation_of(notated);
+    // A function would hide the column from the plan, which could then build no hash table.
+    if (how == Comparison::join && std::ranges::none_of(operands, has_added))
+      return wrap(operand, "(", ") COLLATE " + notated.column->notation->lenient_name());
+    wrap(operand, fmt::format("flotilla_value_or_other('{}', ", name));
   }
   const auto is_correct = [&](const Operand& right) {
     const Type& type = right.type;

@@ -151,6 +151,7 @@ Type Typer::column(const Expression& expression, const Scope& scope) {
     for (const Field& result : level->results) {
       if (!expression.table.empty() || !result.has_alias || result.name != expression.name) continue;
       if (result.type.collation == Collation::added) ++added_collations_;
+      result.is_used = true;
       return result.type;
     }
   }
@@ -278,12 +279,17 @@ Type Typer::cast(const Expression& expression, Scope& scope) {
                                                     : Kind::number;
   Operand from = open(expression.operands[0], scope);
   finish(from, wanted == Kind::real ? formula::nearest : wanted == Kind::integer ? formula::compared : formula::exact);
-  if (wanted == Kind::number && has("date", "time") && !from.type.is_number())
-    note(fmt::format(
-        "CAST({0} AS {1}) would give only the first number of the text. Write date({0}), datetime({0}) or time({0})",
-        source_of(from), expression.name));
   Type type{.kind = wanted, .scale = wanted == Kind::integer ? 0 : -1};
   const Collation collation = from.type.collation;
+  if (wanted == Kind::number && has("date", "time") && !from.type.is_number()) {
+    const std::string mistake = fmt::format(
+        "CAST({0} AS {1}) would give only the first number of the text. Write date({0}), datetime({0}) or time({0})",
+        source_of(from), expression.name);
+    if (from.type.kind == Kind::null) type.kind = Kind::null;
+    // Any other operand may be a number, such as a year or a Unix time, which the cast leaves whole.
+    from.type.is_time() ? note(mistake)
+                        : wrap(from, fmt::format("flotilla_only_number({}, ", in_sql_quotes(mistake, '\'')));
+  }
   if (from.type.tick != 0 && type.is_number()) unquote(from, from);
   if (from.type.kind == Kind::u64 && (wanted == Kind::integer || wanted == Kind::number))
     wrap(from, "flotilla_signed(");

@@ -1,6 +1,7 @@
 // The module through which SQLite plans and scans a relation.
 #include <algorithm>
 #include <array>
+#include <functional>
 
 #include <fmt/format.h>
 #include <sqlite3.h>
@@ -34,6 +35,7 @@ struct VirtualTable : sqlite3_vtab {
 struct Collation {
   Session& session;
   std::shared_ptr<const Notation> notation;
+  int (Notation::*compare)(std::string_view, std::string_view) const;
 };
 
 VirtualTable& table_of(sqlite3_vtab* table) {
@@ -56,8 +58,9 @@ int collate(void* given, int left_size, const void* left, int right_size, const 
   int order = 0;
   if (budget.has_failed()) return order;
   budget.guard([&] {
-    order = collation.notation->compare(std::string_view(static_cast<const char*>(left), left_size),
-                                        std::string_view(static_cast<const char*>(right), right_size));
+    order =
+        std::invoke(collation.compare, *collation.notation, std::string_view(static_cast<const char*>(left), left_size),
+                    std::string_view(static_cast<const char*>(right), right_size));
   });
   return order;
 }
@@ -99,8 +102,8 @@ int plan_scan(sqlite3_vtab* given, sqlite3_index_info* info) {
     Prepared& prepared = *table.session.prepared;
     run.budget.check();
     prepared.sizes[&table.relation] = table.statistics.refresh(run.txn);
-    const Plan& plan = prepared.plans.emplace_back(
-        choose_plan(run.txn, table.relation, table.statistics, prepared.allows_in_lists, *info));
+    const Plan& plan = prepared.plans.emplace_back(choose_plan(
+        run.txn, table.relation, table.statistics, table.session.collations, prepared.allows_in_lists, *info));
     run.budget.charge(2 * (sizeof plan + plan.sources.size() + plan.conditions.size() * sizeof(Condition)));
     info->idxNum = static_cast<int>(prepared.plans.size() - 1);
     info->idxStr = sqlite3_mprintf("%s", plan.text().c_str());
@@ -188,10 +191,13 @@ constexpr sqlite3_module relation_module{
 
 void add_collation(sqlite3* connection, Session& session, const std::shared_ptr<const Notation>& notation) {
   if (session.collations.contains(notation->name())) return;
-  std::unique_ptr<Collation> collation(new Collation{session, notation});
-  require_ok(sqlite3_create_collation_v2(connection, notation->name().c_str(), SQLITE_UTF8, collation.get(), collate,
-                                         [](void* own) { delete static_cast<Collation*>(own); }));
-  session.collations.emplace(notation->name(), collation.release()->notation);
+  for (const auto& [name, compare] : {std::pair(notation->name(), &Notation::compare),
+                                      std::pair(notation->lenient_name(), &Notation::compare_leniently)}) {
+    std::unique_ptr<Collation> collation(new Collation{session, notation, compare});
+    require_ok(sqlite3_create_collation_v2(connection, name.c_str(), SQLITE_UTF8, collation.get(), collate,
+                                           [](void* own) { delete static_cast<Collation*>(own); }));
+    session.collations.emplace(name, collation.release()->notation);
+  }
 }
 
 void add_virtual_table(sqlite3* connection, Session& session, CatalogueEntry entry) {

@@ -162,6 +162,20 @@ TEST_CASE("sql: the strings of an imported CSV file are not compared with number
     CHECK(ask(bench.read(), start + right) == "[1]");
 }
 
+TEST_CASE_FIXTURE(Shop, "sql: a text key equals each spelling of a UUID or an enumeration, on either side") {
+  REQUIRE_OK(bench.run([](WriteTxn& write) {
+    for (const char* key : {"AB000000000000000000000000000000", "none", "paid", "2"}) write.table("notes").put(key, "");
+  }));
+  check_rows(bench.read(),
+             {{"n.key = payment", "[1]"},
+              {"payment = n.key", "[1]"},
+              {"NOT n.key <> payment", "[1]"},
+              {"n.key = state", "[1],[2],[3]"},
+              {"state = n.key", "[1],[2],[3]"},
+              {"NOT n.key <> state", "[1],[2],[3]"}},
+             "SELECT o.key FROM orders o CROSS JOIN notes n ON ");
+}
+
 constexpr auto lines = model::table<std::pair<int, int>, int>("lines");
 
 TEST_CASE("sql: a join begins with the table that its condition makes small") {

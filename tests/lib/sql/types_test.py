@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
 """SQL is exact about decimals, times and large integers, whichever plan it takes. ledger_case.py has the usage."""
+import datetime
+import json
+
 from ledger_case import TABLES, LedgerCase, Refused, Row, main
 
 LARGE = 14695981039346656037
@@ -62,6 +65,37 @@ class Types(LedgerCase):
         self.keys('price * rate + 0.000001 > price * rate', '1')
         self.refused('SELECT key FROM @ WHERE rate = 1.00010000000000000001', 'quotes')
         self.refused('SELECT sum(key) OVER (ORDER BY price RANGE 0.1 PRECEDING) FROM @', '_units')
+
+    def test_a_long_result_is_shown_if_a_double_has_all_its_digits(self) -> None:
+        self.fill([{'price': '5256225708.87', 'rate': '1.0001'}])
+        self.check('SELECT sum(price * rate) AS charge FROM @ GROUP BY album ORDER BY charge', '5256751331.440887')
+        self.check('SELECT DISTINCT price * rate FROM @ ORDER BY price * rate', '5256751331.440887')
+        # A further calculation would take that double for an approximate number.
+        self.refused('SELECT charge - price FROM (SELECT price, price * rate AS charge FROM @)', r'round\(')
+        self.refused('SELECT price * rate AS charge FROM @ WHERE charge - price = 525622.570887', r'round\(')
+
+    def test_a_cast_to_a_date_is_refused_only_if_it_would_cut_a_text(self) -> None:
+        self.fill([{'note': '1769855400'}, {'note': '2026-01-31'}])
+        self.check('SELECT CAST(note AS TIMESTAMP), CAST(? AS DATE) FROM @ WHERE key = 1', '1769855400,None', None)
+        self.check('SELECT day FROM @ UNION SELECT CAST(NULL AS DATE) ORDER BY 1', 'None 2026-01-31')
+        self.refused('SELECT CAST(note AS DATE) FROM @', r'date\(note\)')
+        self.refused("SELECT CAST('2026-01-31' AS DATE)", 'first number')
+
+    def test_a_join_of_dates_and_texts_finds_each_spelling_without_a_scan_for_each_row(self) -> None:
+        count = 20000  # a scan for each row would exceed the time limit
+        days = [str(datetime.date(2000, 1, 1) + datetime.timedelta(number)) for number in range(count)]
+        self.fill({'day': day} for day in days)
+        keys = ['none', *days[2::2], *(day + ' 00:00' for day in days[1::2]), days[1] + 'T01:00+01:00']
+        self.verb('import', 'notes', '-', given=''.join(json.dumps({'key': key, 'value': ''}) + '\n' for key in keys))
+        for condition in 'n.key = day', 'day = n.key', "(n.key = day AND n.value = '') AND n.key > '1'":
+            self.check(f'SELECT count(*), count(n.key) FROM @ LEFT JOIN notes n ON {condition}', f'{count + 1},{count}')
+            self.check(f'SELECT count(*) FROM notes n CROSS JOIN @ ON {condition}', str(count))
+        self.check('SELECT sum(EXISTS (SELECT 1 FROM notes WHERE key = day)) FROM @', str(count - 1))
+        self.check("SELECT count(*) FROM @ CROSS JOIN notes n ON n.key = day AND n.key = day || ' 00:00'",
+                   str(count // 2))
+        for join, plan in [('notes n LEFT JOIN indexed_lines ON n.key = day', 'search by index by_day'),
+                           ('lines LEFT JOIN notes n ON n.key = day COLLATE BINARY', 'search by key')]:
+            self.assertIn(plan, str(self.result('EXPLAIN QUERY PLAN SELECT price, value FROM ' + join)['rows']))
 
     def test_a_scan_has_no_tolerance(self) -> None:
         self.fill([{'price': '0.30', 'rebate': '0.10', 'refund': '0.20', 'rate': '0.0700', 'weight': 0.1},
@@ -140,7 +174,7 @@ class Types(LedgerCase):
         for statement, right, plan in [
                 ('SELECT min(price) FROM @', '0.0', 'by_price'),
                 ('SELECT min(refund) FROM @', '1.0', 'by_refund'),
-                ('SELECT min(weight) FROM @ t WHERE t.key > 9 OR gift = 0', '1.0', 'by_weight'),
+                ('SELECT min(weight) FROM @ t WHERE t.gift <> 1 OR key > 9', '1.0', 'by_weight'),
                 ('SELECT max(sent) FROM @', '2026-01-01T00:00:00Z', 'by_sent'),
                 ('SELECT key FROM @ WHERE refund IS NULL', '2', 'search by index by_refund'),
                 ('SELECT key FROM @ WHERE weight IS NULL', '1', 'search by index by_weight'),
@@ -168,7 +202,7 @@ class Types(LedgerCase):
         self.refused("SELECT flotilla_count('@')", 'not allowed')
         self.refused('SELECT ' + '(' * 300 + '1' + ')' * 300, 'nesting|stack overflow')
         chain = ''.join(f', t{n + 1} AS (SELECT x FROM t{n})' for n in range(1500))
-        self.refused(f'WITH t0(x) AS (SELECT 1){chain} SELECT x FROM t1500', 'nesting')
+        self.refused(f'WITH t0(x) AS (SELECT 1){chain} SELECT x FROM t1500', 'nesting|nested too deep')
 
 
 if __name__ == '__main__':
