@@ -59,7 +59,7 @@ std::string encode(const Decision& decision) {
 }
 
 std::optional<Decision> decision_in(const raft::Entry& entry) {
-  if (entry.type != raft::EntryType::noop || entry.payload.size() == 0) return std::nullopt;
+  if (entry.type != raft::EntryType::noop || entry.payload.empty()) return std::nullopt;
   return decode_decision(entry.payload.view(), entry.index, entry.time);
 }
 

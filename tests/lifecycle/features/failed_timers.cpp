@@ -44,7 +44,7 @@ class FailedTimers final : public Feature {
     if (listed != failed_ || (counted == counts.end() ? 0 : counted->count) != failed_.size())
       throw Violation("the failed timers are wrong",
                       fmt::format("member {} lists {} of {}", member, listed.size(), failed_.size()));
-    if (txn.table("sent").size() != sent_ || txn.table("sent twice").size() != 0)
+    if (txn.table("sent").size() != sent_ || !txn.table("sent twice").empty())
       throw Violation("a retried timer does not run once", fmt::format("on member {}", member));
   }
 

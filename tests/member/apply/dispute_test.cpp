@@ -20,7 +20,7 @@ Dispute dispute_of(std::string_view votes) {
   dispute.configurations = {{flotilla::test::voters(votes.size()), {}}};
   for (std::size_t i = 0; i < votes.size(); ++i) {
     if (votes[i] == '-') dispute.abstaining[NodeId{i + 1}] = 1;
-    if (votes[i] != '-' && votes[i] != '?') dispute.digests[NodeId{i + 1}] = static_cast<std::uint64_t>(votes[i]);
+    if (votes[i] != '-' && votes[i] != '?') dispute.digests[NodeId{i + 1}] = static_cast<unsigned char>(votes[i]);
   }
   return dispute;
 }

@@ -21,19 +21,19 @@ struct Counting {
     votes.use({}, voting);
     votes.keep(files, "/votes", true);
     std::vector<state::Vote> chain;
-    for (const char digest : own) chain.push_back({.digest = static_cast<std::uint64_t>(digest)});
+    for (const char digest : own) chain.push_back({.digest = static_cast<unsigned char>(digest)});
     votes.add(chain, voting);
     tally.count();
   }
   void hear(std::uint64_t member, std::string_view chain, const services::Standing& standing = {}) {
     services::VoteReport report{standing, true, {}};
     for (std::size_t i = 0; i < chain.size(); ++i)
-      report.votes.add(Index{i + 1}, {.digest = static_cast<std::uint64_t>(chain[i])});
+      report.votes.add(Index{i + 1}, {.digest = static_cast<unsigned char>(chain[i])});
     tally.heard(NodeId{member}, report);
     tally.count();
   }
   void decide(Index index, Index entry, char digest) {
-    const state::Decided decided{{.entry = entry, .digest = static_cast<std::uint64_t>(digest), .index = index}, {}};
+    const state::Decided decided{{.entry = entry, .digest = static_cast<unsigned char>(digest), .index = index}, {}};
     decisions.update(&decided);
     tally.count();
   }
