@@ -22,6 +22,7 @@ Result<Bytes> sql::answer(const ReadTxn&, std::string_view, std::span<const Valu
   return lacks_sqlite();
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the function that this replaces keeps it
 Result<std::unique_ptr<detail::SqliteFile>> detail::SqliteFile::open(const std::string&, Remark) {
   return lacks_sqlite();
 }

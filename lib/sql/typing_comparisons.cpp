@@ -150,6 +150,7 @@ void Typer::compare(std::span<Operand> operands, Comparison how) {
   const bool has_collation = has(Collation::chosen, &Type::collation);
   const auto quoted = std::ranges::find_if(operands, [](const Operand& one) { return one.type.is_quoted; });
   if (quoted != operands.end()) {
+    // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): the loop changes the original
     const Operand like = *quoted;
     for (Operand& operand : operands) unquote(operand, like);
   }

@@ -190,8 +190,8 @@ Typer::Operand Typer::unary(const Expression& expression, Scope& scope) {
     return {{.kind = Kind::integer, .scale = 0}};
   }
   if (operand.steps.empty() && (operand.type.kind == Kind::u64 || operand.type.is_quoted))
-    operand.steps = formula::operand;
-  if (!operand.steps.empty()) rewrite_.replace(expression.token, ""), operand.steps += formula::negate;
+    operand.steps.assign(1, formula::operand);
+  if (!operand.steps.empty()) rewrite_.replace(expression.token, ""), operand.steps.push_back(formula::negate);
   Type type{.kind = operand.type.is_number() ? operand.type.kind : Kind::number,
             .scale = operand.type.scale,
             .is_stored = operand.type.is_stored};

@@ -142,7 +142,7 @@ std::vector<NodeId> Confirming::holders() const {
     const bool is_silent = progress != nullptr && progress->silent_ticks >= election_ticks(context_.options);
     return is_silent || !core.configuration().is_voter(id) || agreement_.is_fenced(id) || stays_behind(id);
   });
-  std::ranges::stable_partition(ids, [&](NodeId id) { return id == core.id(); });
+  std::stable_partition(ids.begin(), ids.end(), [&](NodeId id) { return id == core.id(); });
   return ids;
 }
 

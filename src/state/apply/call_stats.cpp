@@ -1,6 +1,7 @@
 #include "state/apply/call_stats.hpp"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <iterator>
 #include <vector>
@@ -25,7 +26,8 @@ void CallStats::add_failure(Series& series, std::string error, Index entry) {
   recent_failures_.push_front({series.kind_, series.name_, now, std::move(error), entry.value});
   if (recent_failures_.size() <= recent_failures_max) return;
   // The kind with the most failures loses its oldest one, so that bad HTTP requests cannot hide the failures of commands.
-  const std::string_view kind = std::ranges::max({route, query, command}, {}, [this](std::string_view one) {
+  constexpr std::array kinds{route, query, command};
+  const std::string_view kind = *std::ranges::max_element(kinds, {}, [this](std::string_view one) {
     return std::ranges::count(recent_failures_, one, &Metrics::Failure::kind);
   });
   const auto oldest =
