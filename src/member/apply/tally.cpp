@@ -270,6 +270,14 @@ std::optional<services::Backing> Tally::backing_for(NodeId receiver) const {
                            .decision = is_chosen(core_.id()) ? decisions_.epoch() : Index()};
 }
 
+Index Tally::needed_in_snapshot() const {
+  const auto& decision = decisions_.newest();
+  // An operator's choice also binds a member that has no vote for its entry, and so is not overruled.
+  const bool is_chosen_by_operator =
+      decision && decision->kind == state::Decision::Kind::choose && decision->is_by_operator;
+  return std::max({own_.chain.last(), overruled_at_, is_chosen_by_operator ? decision->entry : Index()});
+}
+
 std::optional<Index> Tally::may_replace(const std::optional<services::Backing>& backing, Index last) const {
   // An outvoted member that knows where it was overruled must not take the data of a sender that is wrong there too.
   if (!backing || (is_wrong_ && !overruled_at_)) return every_index;

@@ -63,6 +63,8 @@ class Tally {
   /// The entry from which on this member needs the data of another one, because a decision has chosen that, or because that
   /// member has seen it confirmed. 0 if there is none.
   Index overruled_at() const { return overruled_at_; }
+  /// The entry that a snapshot must include for this member to take it instead of its data.
+  Index needed_in_snapshot() const;
   /// Whether the newest decision has chosen the data of this member, which may be this one.
   bool is_chosen(NodeId member) const;
   /// Whether the newest decision is about an entry that this member has not seen confirmed.

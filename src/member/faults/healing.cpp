@@ -132,8 +132,7 @@ void Healing::replace_database() {
   const Duration now = parts_.loop.now();
   if ((now < ask_at_ && !is_urgent) || (asked_at_ && now < *asked_at_ + ask_interval)) return;
   asked_at_ = now;
-  const Index at_least =
-      std::max({at_least_, parts_.store.applied_index(), tally.own().chain.last(), tally.overruled_at()});
+  const Index at_least = std::max({at_least_, parts_.store.applied_index(), tally.needed_in_snapshot()});
   if (parts_.peers.consensus) parts_.peers.consensus->ask_for_copy(core.leader_id(), at_least);
 }
 

@@ -92,6 +92,16 @@ TEST_CASE("a snapshot may replace only votes that its sender shares, has overrul
   CHECK_FALSE(member.takes({.decision = Index{4}}));
 }
 
+TEST_CASE("a member asks for a snapshot that includes an operator's choice, also if it has not got that far") {
+  Counting member("ab");
+  CHECK(member.tally.needed_in_snapshot() == Index{2});
+  const state::Decided decided{{.is_by_operator = true, .entry = Index{4}, .digest = 'X', .index = Index{5}}, {}};
+  member.decisions.update(&decided);
+  member.tally.count();
+  CHECK_FALSE(member.tally.may_replace(services::Backing{.decision = Index{5}}, Index{3}));
+  CHECK(member.tally.may_replace(services::Backing{.decision = Index{5}}, member.tally.needed_in_snapshot()));
+}
+
 TEST_CASE("a member that abstains takes a snapshot only once that entry is settled") {
   Counting member("ab");
   member.tally.abstain(Index{3}, 1);
