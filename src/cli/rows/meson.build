@@ -1,1 +1,1 @@
-cli_sources += files('export.cpp', 'import.cpp', 'loader.cpp', 'targets.cpp')
+cli_sources += files('export.cpp', 'import.cpp', 'loader.cpp', 'loader_cycles.cpp', 'targets.cpp')
