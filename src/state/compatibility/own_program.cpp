@@ -79,6 +79,7 @@ OwnProgram::Others OwnProgram::others_in(const Nodes& nodes) const {
     if (id == self_ || nodes.commands.at(id).empty()) continue;
     const auto notes = ProgramNotes::in(shapes);
     others.have_notes = others.have_notes && notes;
+    others.are_upgraded = others.are_upgraded && Programs({&shapes}).are_all_upgraded();
     others.have_same_meanings = others.have_same_meanings && notes && notes->meanings == notes_->meanings;
   }
   return others;

@@ -17,9 +17,6 @@
 
 namespace flotilla::state {
 
-/// Pairs of the name of a table and the name of one of its indexes, layouts or rules.
-using TableParts = std::set<std::pair<std::string, std::string>>;
-
 /// What a member tells the others about its program. The fields are in the log, in this order.
 struct ProgramNotes {
   std::string platform;     ///< describes the build, because some C++ types differ between platforms
