@@ -641,8 +641,9 @@ std::optional<std::string> Store::unmet_need(std::string_view command, unsigned 
 std::optional<Result<StepCall>> Store::complete_step(std::string_view command,
                                                      std::span<const std::string_view> args) const {
   if (!changes_schema(parts_->commands, command)) return std::nullopt;
-  return complete_step_call(parts_->commands, *parts_->databases.get()->catalog(), args,
-                            parts_->program.others(nodes()).have_notes);
+  const OwnProgram::Others others = parts_->program.others(nodes());
+  return complete_step_call(parts_->commands, *parts_->databases.get()->catalog(), args, others.have_notes,
+                            others.are_upgraded);
 }
 
 std::optional<StepCall> Store::unlogged_findings() const {

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "flotilla/txn.hpp"
+#include "state/migration/rule_steps.hpp"
 #include "state/values/stored_schema.hpp"
 
 namespace flotilla::state {
@@ -37,6 +38,8 @@ struct StepDetails {
   std::set<std::string> sequences;
   bool is_log_structured = false;
   std::optional<StoredRule> rule = {};
+  /// Of the references to a table that moves to other keys. Release 1.2 cannot decode this.
+  std::optional<Successors> successors = {};
 };
 
 /// Puts the step into `table`, which the caller then stores. Returns false if the step is not needed, or not yet
