@@ -1,2 +1,2 @@
-state_sources += files('own_program.cpp', 'rollout.cpp', 'rule_check.cpp', 'semantic_check.cpp', 'type_check.cpp',
-  'verify.cpp')
+state_sources += files('own_program.cpp', 'rollout.cpp', 'rule_check.cpp', 'semantic_check.cpp', 'start_check.cpp',
+  'table_pass.cpp', 'type_check.cpp', 'verify.cpp')

@@ -24,6 +24,7 @@ void VoterShapes::update(const Commands& own, const Sessions& sessions, const Ap
   }
   recorded.erase("");  // the notes
   recorded.erase(std::string(RunNotes::label));
+  recorded.erase(std::string(verified_label));
   programs_ = Programs(voters, own_notes_);
   warn_of_platforms();
   differing_.clear();

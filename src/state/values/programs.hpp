@@ -17,6 +17,9 @@
 
 namespace flotilla::state {
 
+/// The label of a shape that names the build which has verified a member's indexes and rules. No command has version 0.
+inline constexpr std::string_view verified_label = "verified@0";
+
 /// What a member tells the others about its program. The fields are in the log, in this order.
 struct ProgramNotes {
   std::string platform;     ///< describes the build, because some C++ types differ between platforms
