@@ -72,6 +72,11 @@ class ArchivedCluster {
 
   /// Repeats a call under one request id until it succeeds.
   Bytes call(std::string_view name, const std::vector<std::string>& args) {
+    return *call_until(name, args, [](const Error&) { return false; });
+  }
+  /// Also ends with an error that `is_final`.
+  Result<Bytes> call_until(std::string_view name, const std::vector<std::string>& args,
+                           bool (*is_final)(const Error&)) {
     const CallOptions options{.request_id = std::to_string(++requests_)};
     const auto result = std::make_shared<std::optional<Result<Bytes>>>();
     Result<Bytes> answer;
@@ -81,9 +86,9 @@ class ArchivedCluster {
                                  options);
       scheduler.run_until([&] { return result->has_value(); });
       answer = std::exchange(*result, std::nullopt).value_or(fail(Error(Errc::timeout)));
-      return answer.has_value();
+      return answer || is_final(answer.error());
     });
-    return *answer;
+    return answer;
   }
 
   /// Starts the members that are down, and waits until all vote and have caught up.
@@ -95,8 +100,8 @@ class ArchivedCluster {
       if (!args[1].empty()) txn.table("t").put(args[0], args[1]);
       return std::to_string(txn.time().time_since_epoch().count());
     });
-    for (const auto& member : members) {
-      if (!member->running()) ArchivedMember::require(member->start(commands));
+    for (std::size_t at = 0; at < member_count; ++at) {
+      if (!members[at]->running()) ArchivedMember::require(members[at]->start(Commands(commands).add(programs[at])));
     }
     call("ping", {});
     const Index newest = running().status().applied_index;
@@ -133,6 +138,7 @@ class ArchivedCluster {
   testing::SimScheduler scheduler;
   testing::SimNetwork network{scheduler};
   std::array<std::unique_ptr<ArchivedMember>, member_count> members;
+  std::array<Commands, member_count> programs;  ///< what each member has besides, from its next start on
 
  private:
   std::uint64_t requests_ = 0;
