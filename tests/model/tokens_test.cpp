@@ -423,6 +423,7 @@ TEST_CASE("tokens are refused while a voter's program lacks them") {
   cluster.stop(2);
   cluster.start(2);
   put(cluster[2], "t", "k", "v");
+  REQUIRE_OK(cluster[0].barrier().get());  // the leader counts new commands once it has applied their record
   CHECK(cluster[0].call_until_known(sign("k"), {.caller = alice}).value() == "alice");
 }
 
