@@ -105,7 +105,7 @@ struct Metrics {
     std::string error;                  ///< the name of a typed error or of an Errc, or an HTTP status
     std::uint64_t index = 0;            ///< the log entry of a command; otherwise 0
   };
-  std::vector<Failure> recent_failures;  ///< the last 50, the newest first
+  std::vector<Failure> recent_failures;  ///< at most 50, the newest first
 };
 
 }  // namespace flotilla
