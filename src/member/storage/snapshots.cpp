@@ -62,7 +62,10 @@ void Snapshots::send(NodeId receiver) {
   const std::optional<MemberInfo> member = find(receiver);
   if (!member || !sender_ || fenced_) return core.snapshot_failed(receiver);
   // A new member must not run commands from before it joined, because its program may have changed them since.
-  const Index joined = core.match_index(receiver) ? Index() : std::min(core.configuration_index(), core.commit_index());
+  // A leader that abstains may never get that far without the vote of this receiver.
+  const bool is_needed = parts_.tally.abstains() && core.configuration().is_voter(receiver);
+  const Index joined =
+      core.match_index(receiver) || is_needed ? Index() : std::min(core.configuration_index(), core.commit_index());
   sender_->send(*member, core.term(), std::max(core.facts().first_index, joined));
 }
 
