@@ -262,7 +262,11 @@ void change_row(V& row, F& change) {
     if constexpr (requires(F & function) { std::function(function); }) {
       return std::is_invocable_v<F&, V&&>;
     } else {
+#ifdef FLOTILLA_CONST_ROWS
       return TakesCopy<F, V>;
+#else
+      return false;  // a correct program for an earlier release may only look at its copy
+#endif
     }
   }();
   static_assert(!takes_copy, "the function of update() must take the row by reference, or it changes a copy");
