@@ -14,6 +14,7 @@
 #include <array>
 #include <cstddef>
 #include <string_view>
+#include <tuple>
 #include <type_traits>
 #include <utility>
 
@@ -36,9 +37,17 @@ constexpr bool takes_fields(std::index_sequence<I...>) {
   };
 }
 
+/// Holds for the structures that the library derives itself (detail/edited_row.hpp), which keep their fields in a tuple.
+template <class T>
+concept HasFieldTuple = requires {
+  typename std::tuple_size<decltype(T::flotilla_fields)>::type;
+};
+
 template <class T, std::size_t Count = fields_max + 1>
 constexpr std::size_t count_fields() {
-  if constexpr (Count == 0 || takes_fields<T>(std::make_index_sequence<Count>())) {
+  if constexpr (HasFieldTuple<T>) {
+    return std::tuple_size_v<decltype(T::flotilla_fields)>;
+  } else if constexpr (Count == 0 || takes_fields<T>(std::make_index_sequence<Count>())) {
     return Count;
   } else {
     return count_fields<T, Count - 1>();
@@ -52,7 +61,8 @@ constexpr decltype(auto) with_fields(T& value, F&& function) {
   static_assert(count <= fields_max,
                 "this structure has more than 24 fields: put some of them into a structure of their own");
   // clang-format off
-  if constexpr (count == 0) { return function(); }
+  if constexpr (HasFieldTuple<T>) { return std::apply(function, value.flotilla_fields); }
+  else if constexpr (count == 0) { return function(); }
   else if constexpr (count == 1) { auto& [a] = value; return function(a); }
   else if constexpr (count == 2) { auto& [a, b] = value; return function(a, b); }
   else if constexpr (count == 3) { auto& [a, b, c] = value; return function(a, b, c); }

@@ -65,7 +65,8 @@ Result<std::unique_ptr<state::Store>> open_store(const Surroundings& surrounding
        .files = &surroundings.files,
        .durability = options.durability,
        .buffer = {options.write_buffer_bytes, options.state_bytes_max == 0 ? options.map_size : options.state_bytes_max,
-                  options.disk_reserve_bytes}},
+                  options.disk_reserve_bytes},
+       .auto_migrate = options.auto_migrate},
       commands);
   if (!store && store.error() == Errc::damaged && options.accept_changed_replay)  // the next start must verify it too
     static_cast<void>(files::write_file_durably(surroundings.files, state::damage_marker(directory.path()), ""));

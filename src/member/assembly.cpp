@@ -138,6 +138,7 @@ void Assembly::applied(const Applier::Report& progress) {
   applying_.applied(progress);
   requests_.applied(progress.ended);
   faults_.check_applied(progress);
+  leading_.leadership().advance_migration();
   leading_.timers().advance();
   if (!driver_.has_stopped()) driver_.schedule();
 }

@@ -23,6 +23,7 @@
 #include "repair/salvage.hpp"
 #include "state/checkpoints/directory.hpp"
 #include "state/checkpoints/loaded.hpp"
+#include "state/compatibility/retyping.hpp"
 #include "state/compatibility/type_check.hpp"
 #include "state/lmdb/lock_file.hpp"
 #include "state/store.hpp"
@@ -264,7 +265,14 @@ class Examiner {
 
   void look_at_schema(files::File& file, const Commands& commands) {
     const detail::Declarations& program = detail::Declarations::of(commands);
-    if (const auto fits = state::check_compatible(program, found_.content->schema.get()); !fits) {
+    state::TableNames retyped;
+    for (const state::Content::Table& table : found_.content->tables) {
+      const auto declared = program.tables.find(table.name);
+      if (table.pairs == 0 && declared != program.tables.end() &&
+          state::needs_retyping(*declared->second, *found_.content->schema))
+        retyped.insert(table.name);
+    }
+    if (const auto fits = state::check_compatible(program, found_.content->schema.get(), retyped); !fits) {
       // The installed program declares no tables, and does not claim to be the member's.
       program.tables.empty() ? then("needs a program that declares the tables of the stored schema")
                              : void(found_.misfit = fits.error().message());

@@ -600,6 +600,7 @@ std::vector<std::string> Store::command_labels() const {
 
 Shapes Store::command_shapes() const {
   Shapes shapes = shapes_of(parts_->commands);
+  add_constraint_notes(shapes, declarations(), parts_->options.auto_migrate);
   parts_->program.notes()->add_to(shapes);
   if (parts_->run) parts_->run->add_to(shapes);
   return shapes;
@@ -639,8 +640,9 @@ std::optional<std::string> Store::unmet_need(std::string_view command, unsigned 
 std::optional<Result<StepCall>> Store::complete_step(std::string_view command,
                                                      std::span<const std::string_view> args) const {
   if (!changes_schema(parts_->commands, command)) return std::nullopt;
-  return complete_step_call(parts_->commands, *parts_->databases.get()->catalog(), args,
-                            parts_->program.others(nodes()).have_notes);
+  const OwnProgram::Others others = parts_->program.others(nodes());
+  return complete_step_call(parts_->commands, *parts_->databases.get()->catalog(), args, others.have_notes,
+                            others.are_upgraded);
 }
 
 std::shared_ptr<const StoredSchema> Store::schema() const {

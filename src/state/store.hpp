@@ -73,6 +73,7 @@ struct StoreOptions {
   bool may_map_less = false;
   Durability durability = Durability::every_commit;  ///< of the log; faults say what it may have lost
   buffer::Limits buffer = {};
+  bool auto_migrate = false;
 };
 
 /// Thread: apply(), install(), adopt(), remembered(), release_pages() and begin_checkpoint() on the apply thread only; all other

@@ -11,7 +11,7 @@
 //   timers   has commands that start timers
 //   values   has tables with UUIDs, decimals, enumerations and times, and a sequence
 //   cents    has prices as integers, and `amounts` has them as decimals
-//   company  has tables with rules; `headless` drops one of them, and `misruled` changes two, as it must not
+//   company  has tables with rules; `misruled` changes two of them, as it must not
 // With CORRECTABLE in the environment, the program adds model::correctable().
 #include <chrono>
 #include <cstdlib>
@@ -234,8 +234,7 @@ void add_company(Commands& commands) {
   const auto add = [&](const auto& table) {
     commands.add(table).add(model::import_into(table)).add(model::correctable(table));
   };
-  add(is_version("headless") ? model::table<std::string, company::Team>("teams", model::dropped(company::by_head))
-                             : company::teams);
+  add(company::teams);
   add(company::people);
   add(company::locks);
   if (!is_version("misruled")) return add(company::tasks);
@@ -300,7 +299,7 @@ int main(int count, char** arguments) {
   if (is_version("values")) add_values(commands);
   if (is_version("cents")) add_prices<std::int64_t>(commands);
   if (is_version("amounts")) add_prices<value_types::Money>(commands);
-  if (is_version("company") || is_version("headless") || is_version("misruled")) add_company(commands);
+  if (is_version("company") || is_version("misruled")) add_company(commands);
   if (is_version("clearing")) {
     commands.add("clear",
                  [](WriteTxn& txn, const Args& args) -> Result<Bytes> { return txn.table(args[0]).clear(), Bytes(); });

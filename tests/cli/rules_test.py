@@ -55,18 +55,41 @@ class Rules(RowsCase):
         self.output('import', '-', given=done.stdout)
         self.assertEqual(self.output('export', '--all'), done.stdout)
 
-    def test_a_cycle_is_imported_without_the_reference_that_the_tools_name(self):
-        self.output('put', 'teams', 'red', json.dumps({'head': PEOPLE}))
+    def test_an_export_with_many_cycles_comes_back(self):
+        heads = range(PEOPLE * 4)
+        teams = [{'table': 'teams', 'key': f'team {number}', 'value': {'head': number}} for number in heads]
+        people = [{'table': 'people', 'key': number, 'value': person(number ^ 1, f'team {number}')} for number in heads]
+        # In this order, no row is complete before most others, so they need several log entries but one command.
+        self.output('import', '--replace', '-', given=''.join(json.dumps(row) + '\n' for row in teams + people))
         done = self.verb('export', '--all')
-        self.assertIn(b'could not be ordered by teams.by_head', done.stderr)
-        copy = self.start('copy', version='company')
-        self.assertIn('declare teams.by_head as model::dropped()', self.refusal('import', '-', given=done.stdout))
-        self.restart(copy, application('headless'))
-        self.ask(copy, 'migrate')
+        self.assertNotIn(b'could not be ordered', done.stderr)
+        tables = [json.loads(line)['table'] for line in done.stdout.splitlines()]
+        self.assertEqual(sorted(tables[-4:]), ['people', 'people', 'teams', 'teams'])
+        self.start('copy', version='company')
         self.output('import', '-', given=done.stdout)
-        self.restart(copy, application('company'))
-        self.ask(copy, 'migrate')
         self.assertEqual(self.output('export', '--all'), done.stdout)
+        self.assertEqual(self.rows('flotilla:imports'), {})
+
+    def test_a_bad_row_in_a_cycle_is_named_and_leaves_nothing_behind(self):
+        self.assertRegex(self.refused('people', lines((1, person(2)), (2, person(3)), (3, person(4)))),
+                         'line 3: .*needs the row 4 of people')
+        ring = [(number, person((number + 1) % 20000)) for number in range(20000)]
+        self.assertRegex(self.refused('people', lines(*ring[:PEOPLE], *ring[PEOPLE + 1:-1], (19999, person(pay=0)))),
+                         'line 19999: .*check is_paid')
+        self.assertEqual((list(self.rows('people')), self.rows('flotilla:imports')), ([PEOPLE], {}))
+
+    def test_del_counts_its_cascade_and_a_dry_run_changes_nothing(self):
+        self.load('people', lines((1, person(PEOPLE)), (2, person(1))))
+        self.assertEqual(self.output('del', '--dry-run', 'teams', 'red'),
+                         b'Would remove 4 rows: 3 of people, 1 of teams.\n')
+        self.assertIn('has no key', self.refusal('del', '--dry-run', 'people', 7))
+        self.load('teams', lines(('blue', {'head': 2})))
+        self.assertIn('dangling', self.refusal('del', '--dry-run', 'teams', 'red'))
+        self.assertEqual(self.output('del', 'teams', 'blue'), b'Removed 1 row.\n')
+        self.assertEqual(self.output('del', 'people', PEOPLE), b'Removed 3 rows.\n')
+        self.output('put', 'plain', 'key', 'value')
+        self.assertEqual(self.output('del', '--dry-run', 'plain', 'key'), b'Would remove 1 row.\n')
+        self.assertEqual(self.rows('plain'), {'key': 'value'})
 
     def test_the_schema_shows_rules_and_the_doctor_checks_them(self):
         tables = {table['name']: table for table in json.loads(self.to.http('GET', '/schema')[1])['tables']}

@@ -47,6 +47,7 @@ OPTION_GROUPS = {
         journal_spool_bytes_max""",
     "Scrubbing and repair": """check_interval check_bytes_per_second verify_bytes_max rejoin_if_damaged skip_entries
         accept_changed_replay accept_changed_schema build_id""",
+    "Schema changes": "auto_migrate",
     "Callbacks": "log_sink on_event dial cancel_open",
 }
 BYTES = {"GiB": 1 << 30, "MiB": 1 << 20, "KiB": 1 << 10, "B": 1}

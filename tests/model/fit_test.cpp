@@ -116,7 +116,8 @@ TEST_CASE("a program that would misread a table is refused, with the table and t
 }
 
 TEST_CASE("a name that is stored in each row cannot change") {
-  Stored stored(Commands().add(model::table<int, NamedPlace>("places")));
+  static constexpr auto places = model::table<int, NamedPlace>("places");
+  Stored stored(Commands().add(places).add(add, [](WriteTxn& txn, int id) { places(txn).put(id, {}); }));
   CHECK_SAYS(stored.open(Commands().add(model::table<int, RenamedPlace>("places"))),
              "the field zip in the rows of places is stored with its name");
 }

@@ -53,6 +53,7 @@ TEST_CASE("a meaning adds names to the text of a type, which stays as it was") {
 
 TEST_CASE("an enumerator that has moved is refused, and both remedies work") {
   Life db(storing(Role::banned));
+  REQUIRE_OK(db.call(0, store));
   CHECK_SAYS(db.open(storing(Inserted())), "the enumerator banned of the rows of rows has moved from number 2 to 3");
   REQUIRE_OK(db.open(storing(Appended::banned)));
   REQUIRE_OK(db.call(0, store));
@@ -86,10 +87,14 @@ TEST_CASE("an integer may become a decimal, whose scale then changes only throug
 
 TEST_CASE("moved alternatives, moved enumerators of keys, and containers that would merge keys are refused") {
   Life variants(storing(std::variant<Deposit, Withdrawal>()));
+  REQUIRE_OK(variants.call(0, store));
   CHECK_SAYS(variants.open(storing(std::variant<Deposit, Interest, Withdrawal>())), "the alternative Withdrawal");
-  Life keys(Commands().add(model::table<Role, int>("rows")));
+  static constexpr auto by_role = model::table<Role, int>("rows");
+  Life keys(Commands().add(by_role).add(store, [](WriteTxn& txn) { by_role(txn).put(Role::reader, 1); }));
+  REQUIRE_OK(keys.call(0, store));
   CHECK_SAYS(keys.open(Commands().add(model::table<Inserted, int>("rows"))), "banned of the keys of rows has moved");
   Life maps(storing(std::multimap<int, int>()));
+  REQUIRE_OK(maps.call(0, store));
   CHECK_SAYS(maps.open(storing(std::map<int, int>())), "can no longer have a key several times");
 }
 
@@ -148,6 +153,7 @@ TEST_CASE("a rename is announced in the log and in the plan, and is recorded onc
 
 TEST_CASE("accept_changed_schema lets a migration record other meanings") {
   Life db(storing(Inserted()), 1, {.accept_changed_schema = true});
+  REQUIRE_OK(db.call(0, store));
   REQUIRE_OK(db.open(storing(Role())));
   CHECK(db.has_logged("overrides this: the enumerator banned"));
   CHECK(db.plan() == "record the types of rows");

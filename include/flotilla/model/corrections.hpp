@@ -6,6 +6,9 @@
 // in the program's commands.
 #pragma once
 
+#include <cstdint>
+#include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -21,6 +24,15 @@ inline std::string remove_row_command(std::string_view table) {
   return std::string("__remove:").append(table);
 }
 
+/// How many rows a removal has taken from each table. A dry run fails with this, so that its writes are undone.
+struct RemovedRows {
+  std::map<std::string, std::uint64_t> tables;
+  static constexpr std::string_view error_name = "removed_rows";
+};
+inline constexpr std::string_view dry_run_argument = "dry run";
+/// Runs the command that removes a row. `args` begin with its key, and `remove` says whether it existed.
+Result<Bytes> run_removal(WriteTxn& txn, const Args& args, const std::function<bool()>& remove);
+
 /// `put(WriteTxn&, const Key&, std::string_view row)` stores a row. `remove(WriteTxn&, const Key&)` says whether there was one.
 template <class Key, class Put, class Remove>
 void add_row_commands(Commands& commands, std::string_view table, Put put, Remove remove) {
@@ -32,8 +44,8 @@ void add_row_commands(Commands& commands, std::string_view table, Put put, Remov
   });
   commands.add_removing(remove_row_command(table), 1, [remove](WriteTxn& txn, const Args& args) -> Result<Bytes> {
     auto key = Key();
-    if (args.size() != 1 || !decode_value(args[0], key)) return fail(Errc::invalid_argument, "use `flotilla del`");
-    return Bytes(1, remove(txn, key) ? '\1' : '\0');
+    if (args.size() == 0 || !decode_value(args[0], key)) return fail(Errc::invalid_argument, "use `flotilla del`");
+    return run_removal(txn, args, [&]() -> bool { return remove(txn, key); });
   });
 }
 

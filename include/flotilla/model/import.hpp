@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -33,6 +34,9 @@ struct RefusedRow {
 /// Stores one row. If the key already exists and `replaces` is not set, it returns false instead.
 using StoreRow = std::function<Result<bool>(std::string_view key, std::string_view row, bool replaces)>;
 Result<Bytes> run_import(WriteTxn& txn, const Args& args, const StoreRow& store);
+/// Returns nullopt unless the call is about staged rows (src/state/tables/staged_import.hpp). `version` is that of the command.
+std::optional<Result<Bytes>> run_staged_import(WriteTxn& txn, const Args& args, std::string_view table,
+                                               unsigned version);
 /// Returns the command that raises sequences, and never lowers one.
 Commands import_sequences();
 
@@ -49,7 +53,8 @@ Commands import_into(const Declared& table, F store, unsigned version = 1) {
   using Returned = std::invoke_result_t<const F&, WriteTxn&, const K&, const V&>;
   static_assert(std::is_void_v<Returned> || std::is_same_v<Returned, Result<void>>,
                 "the function must return void or Result<void>");
-  const auto run = [table, store](WriteTxn& txn, const Args& args) {
+  const auto run = [table, store, version](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    if (auto staged = detail::run_staged_import(txn, args, table.name(), version)) return *staged;
     // Rows arrive with the tag of their layout, so a newer program still reads those in the log.
     return detail::run_import(txn, args,
                               [&](std::string_view encoded, std::string_view bytes, bool replaces) -> Result<bool> {

@@ -1,4 +1,4 @@
-// Declares layouts, which change the type of a table's rows. Keep the old structure under another name:
+// Declares layouts, which change the type of a table's rows in ways that edits.hpp cannot. Keep the old structure under another name:
 //
 //   constexpr auto with_tier = model::layout<CustomerV1, Customer>("with_tier");
 //   constexpr auto customers = model::table<CustomerKey, Customer>("customer", with_tier);

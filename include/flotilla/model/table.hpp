@@ -17,6 +17,7 @@
 #include "flotilla/detail/row_formats.hpp"
 #include "flotilla/detail/table_keys.hpp"
 #include "flotilla/detail/type_text.hpp"
+#include "flotilla/model/edits.hpp"
 #include "flotilla/model/index.hpp"
 #include "flotilla/model/layout.hpp"
 #include "flotilla/model/reader.hpp"
@@ -92,8 +93,8 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin
   /// Whether model::needs() accepts this part. Any layout passes here, because the table may have only its name, as a finished
   /// layout. Commands::check() compares the names.
   template <class Part>
-  static constexpr bool may_need =
-      has_part<Part> || IsLayout<Part>::value || std::is_same_v<Part, FinishedLayout> || std::is_same_v<Part, Origin>;
+  static constexpr bool may_need = has_part<Part> || IsLayout<Part>::value || IsFieldEdit<Part>::value ||
+                                   std::is_same_v<Part, FinishedLayout> || std::is_same_v<Part, Origin>;
 
   constexpr const RowFormats<V, Layouts...>& formats() const noexcept { return formats_; }
   template <class F>
@@ -224,12 +225,13 @@ concept IsDeclaration = detail::IsDeclaration<T>;
 template <class Declared>
 using PrefixOf = detail::PrefixOf<Declared>;
 
-/// Declares a table with keys of type K and rows of type V. `parts` are its indexes, its rules, its layouts with the oldest first, and was().
+/// Declares a table with keys of type K and rows of type V. `parts` are its indexes, its rules, its edits and layouts with the oldest first, and was().
 /// Register it with Commands::add(). The rows are stored as a TableOf stores them, so it can take the place of one.
 template <class K, class V, class... Parts>
 constexpr auto table(std::string_view name, const Parts&... parts) {
   static_assert(((detail::IsIndex<Parts>::value || detail::IsLayout<Parts>::value || detail::IsOrigin<Parts>::value ||
-                  detail::IsRule<Parts> || detail::is_one_of<Parts, detail::FinishedLayout, detail::DroppedName>)&&...),
+                  detail::IsFieldEdit<Parts>::value || detail::IsRule<Parts> ||
+                  detail::is_one_of<Parts, detail::FinishedLayout, detail::DroppedName>)&&...),
                 "the parts of a table are indexes and layouts, rules, and was()");
   static_assert((0 + ... + detail::IsOrigin<Parts>::value) <= 1, "a table has only one was(): migrate before the next");
   auto origin = std::get<0>(
@@ -238,7 +240,9 @@ constexpr auto table(std::string_view name, const Parts&... parts) {
                                        detail::tuple_if<std::is_same_v<Parts, detail::FinishedLayout>>(parts)...);
   constexpr std::size_t newest = std::tuple_size_v<decltype(finished)> - 1;
   static_assert(newest == 0 || !detail::IsText<V>, "rows that are plain strings have no layouts: use a new table");
-  auto layouts = std::tuple_cat(detail::tuple_if<detail::IsLayout<Parts>::value>(parts)...);
+  const auto changes =
+      std::tuple_cat(detail::tuple_if<(detail::IsLayout<Parts>::value || detail::IsFieldEdit<Parts>::value)>(parts)...);
+  auto layouts = detail::layouts_making<V, V, std::tuple_size_v<decltype(changes)>>(changes);
   auto indexes = std::tuple_cat(detail::tuple_if_index(parts)...);
   auto rules = std::tuple_cat(detail::tuple_if<detail::IsRule<Parts>>(parts)...);
   return detail::DeclaredTable<K, V, decltype(layouts), decltype(indexes), decltype(origin), decltype(rules)>(

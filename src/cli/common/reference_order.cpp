@@ -93,7 +93,7 @@ Result<void> ReferenceOrder::add(std::string_view table, KeyValue pair, std::str
   if (const auto link = links_.find(table); link != links_.end() && !link->second.is_in_key) {
     const std::string_view key = state::row_key_of_entry(false, pair.first, pair.second);
     Lines& target = link->second.to->rows[Bytes(pair.first.substr(0, pair.first.size() - key.size()))];
-    link->second.from->lines_of(key).dependencies.push_back({&target, &link->first});
+    link->second.from->lines_of(key).dependencies.push_back(&target);
   }
   const auto deferred = deferred_.find(table);
   if (deferred == deferred_.end()) return {};
@@ -108,21 +108,32 @@ Result<void> ReferenceOrder::add(std::string_view table, KeyValue pair, std::str
   return {};
 }
 
-/// Computes the depth of `first` and of the rows that it depends on, by a depth-first search that consumes their
-/// dependencies. It is not recursive, because a chain of rows can be long.
+/// Computes the depth and the cycle of `first` and of the rows that it depends on, with Tarjan's algorithm for strongly
+/// connected components. It consumes their dependencies, and is not recursive, because a chain of rows can be long.
 void ReferenceOrder::find_depth(Lines& first) {
+  if (first.visit != 0) return;
+  std::vector<Lines*> open;  // the visited rows whose cycle may have further ones
   for (std::vector<Lines*> path{&first}; !path.empty();) {
     Lines& row = *path.back();
-    row.depth = std::max<std::size_t>(row.depth, 1);
-    row.is_on_path = !row.dependencies.empty();
-    if (row.dependencies.empty()) {
-      path.pop_back();
-    } else if (const auto [target, reference] = row.dependencies.back(); target->depth == 0) {
-      path.push_back(target);
-    } else {
-      if (!target->is_on_path) row.depth = std::max(row.depth, target->depth + 1);
-      if (target->is_on_path && target != &row) unordered_.insert(*reference);
+    if (row.visit == 0) {
+      row.visit = row.earliest = ++visits_;
+      open.push_back(&row);
+    }
+    if (!row.dependencies.empty()) {
+      Lines* const target = row.dependencies.back();
+      if (target->visit == 0) {
+        path.push_back(target);
+        continue;
+      }
+      if (target->cycle == nullptr) row.earliest = std::min(row.earliest, target->earliest);
+      row.depth = std::max(row.depth, target->cycle == nullptr ? target->depth : target->depth + 1);
       row.dependencies.pop_back();
+      continue;
+    }
+    path.pop_back();
+    for (; row.earliest == row.visit && row.cycle == nullptr; open.pop_back()) {
+      open.back()->cycle = &row;
+      open.back()->depth = row.depth;
     }
   }
 }
@@ -133,17 +144,17 @@ std::vector<const ReferenceOrder::Lines*> ReferenceOrder::in_order() {
     for (auto& [key, row] : link.from->rows) {
       auto target = link.to->rows.upper_bound(key);
       if (target != link.to->rows.begin() && key.starts_with((--target)->first))
-        row.dependencies.push_back({&target->second, &name});
+        row.dependencies.push_back(&target->second);
     }
   }
-  std::vector<std::tuple<std::size_t, std::size_t, std::uint64_t, const Lines*>> sort_keys;
+  std::vector<std::tuple<std::size_t, std::size_t, std::uint64_t, std::uint64_t, const Lines*>> sort_keys;
   for (auto& [name, deferred] : deferred_) {
     // The rank counts a table and all that it reaches. So it is higher than the rank of each target outside the table's
     // cycle, and equal within a cycle.
     const std::size_t rank = deferred.reaches.size() + (deferred.is_in_cycle() ? 0 : 1);
     for (auto& [key, row] : deferred.rows) {
       find_depth(row);
-      sort_keys.emplace_back(rank, row.depth, row.offset, &row);
+      sort_keys.emplace_back(rank, row.depth, row.cycle->offset, row.offset, &row);
     }
   }
   std::ranges::sort(sort_keys);
@@ -176,9 +187,9 @@ Result<void> ReferenceOrder::finish(std::string& text, const std::function<Resul
 std::string ReferenceOrder::warning() const {
   if (unordered_.empty()) return {};
   return fmt::format(
-      "The rows could not be ordered by {}, because of a cycle. To import them, declare {} as "
-      "model::dropped() until the import is done.\n",
-      fmt::join(unordered_, " and "), unordered_.size() == 1 ? "that reference" : "these references");
+      "The rows could not be ordered by {}, for lack of an index. An import may have to store them all in one "
+      "command.\n",
+      fmt::join(unordered_, " and "));
 }
 
 }  // namespace flotilla::cli

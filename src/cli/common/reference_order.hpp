@@ -3,7 +3,8 @@
 // Tables without references are written at once. The lines of all other tables are deferred to a temporary file, and
 // written at the end in topological order. If a table is not in a cycle of references, it is enough to order it as a
 // whole. If it is in one, as with employees who refer to their managers, each row is ordered by the length of its
-// longest chain of references.
+// longest chain of references. Rows that form a cycle themselves are written next to each other, so that `import` can
+// store them in one command.
 #pragma once
 
 #include <cstdint>
@@ -39,15 +40,13 @@ class ReferenceOrder {
  private:
   /// A range of the temporary file. It has one row of a table that is in a cycle, or all rows of any other table.
   struct Lines {
-    struct Dependency {
-      Lines* target;
-      const std::string* reference;
-    };
     std::uint64_t offset = 0;
     std::uint64_t bytes = 0;
-    std::vector<Dependency> dependencies = {};
-    std::size_t depth = 0;    ///< the length of the longest chain of dependencies; 0 until it is visited
-    bool is_on_path = false;  ///< the depth-first search is inside of this row
+    std::vector<Lines*> dependencies = {};
+    std::size_t depth = 0;     ///< the length of the longest chain of dependencies, in which a cycle counts as one row
+    std::size_t visit = 0;     ///< its number in the depth-first search; 0 until it is visited
+    std::size_t earliest = 0;  ///< the lowest such number that it is known to reach within its cycle
+    const Lines* cycle = nullptr;  ///< the same for all rows of a cycle; nullptr until the search has left that
   };
   struct DeferredTable {
     const model::RecordedTable* table;
@@ -69,9 +68,10 @@ class ReferenceOrder {
 
   std::map<std::string, DeferredTable, std::less<>> deferred_;
   std::map<std::string, Link, std::less<>> links_;  ///< by "table.reference"
-  std::set<std::string> unordered_;                 ///< the references that the order may violate
+  std::set<std::string> unordered_;                 ///< the references in a cycle of tables that have no index
   std::shared_ptr<std::FILE> file_;
   std::uint64_t file_bytes_ = 0;
+  std::size_t visits_ = 0;
 };
 
 }  // namespace flotilla::cli

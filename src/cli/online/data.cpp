@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "base/printable.hpp"
 #include "cli/common/bytes.hpp"
@@ -20,6 +21,8 @@
 #include "flotilla/call_json.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "flotilla/detail/declaration.hpp"
+#include "flotilla/model/corrections.hpp"
+#include "flotilla/model/errors.hpp"
 #include "flotilla/model/function_json.hpp"
 
 namespace flotilla::cli {
@@ -42,7 +45,7 @@ parts is a JSON array. `ls` also takes its first parts. A string that stands alo
 
 `put` and `del` take the key and the whole row of a declared table in the same form, and maintain its indexes. The members'
 program must add model::correctable() for the table, and a token needs the permission `administer`. For other tables, they run the
-standard commands `put` and `remove`.
+standard commands `put` and `remove`. For a declared table, `del` prints how many rows it has removed, including cascades.
 
   flotilla put users 7 '{"email": "alice@example.com", "city": "Oslo"}'
 
@@ -65,6 +68,7 @@ struct DataWords {
   std::string request_id;
   Seconds timeout = ClientOptions().timeout;
   std::size_t count_max = 0;
+  bool dry_run = false;
   bool local = false;
   bool json = false;
   bool raw = false;
@@ -225,22 +229,54 @@ int run_get(const DataWords& words) {
   return Exit::done;
 }
 
-int change_row(const DataWords& words, const std::optional<std::string>& row) {
+int run_put(const DataWords& words) {
   auto client = client_for(words);
   if (!client) return refuse(client.error());
-  const auto change = RowChange::of(*client, words.table, words.key, row);
+  const auto change = RowChange::of(*client, words.table, words.key, words.value);
   if (!change) return refuse(change.error());
   const auto result = run_command(*client, words, change->command, change->arguments);
-  if (!result) return refuse(change->explained(*client, result.error()));
-  return !row && *result == std::string_view("\0", 1) ? missing(words, change->is_correction) : int{Exit::done};
+  return result ? int{Exit::done} : refuse(change->explained(*client, result.error()));
 }
 
-int run_put(const DataWords& words) {
-  return change_row(words, words.value);
+int print_removed(const DataWords& words, const detail::RemovedRows& removed) {
+  std::uint64_t rows = 0;
+  std::vector<std::string> parts;
+  for (const auto& [table, count] : removed.tables) {
+    rows += count;
+    parts.push_back(fmt::format("{} of {}", count, text_or_escaped(table)));
+  }
+  print(stdout,
+        fmt::format("{} {} row{}{}{}.\n", words.dry_run ? "Would remove" : "Removed", rows, rows == 1 ? "" : "s",
+                    parts.size() > 1 ? ": " : "", parts.size() > 1 ? fmt::to_string(fmt::join(parts, ", ")) : ""));
+  return Exit::done;
+}
+
+/// Removing a key of a plain table has no further effects, so it is enough to look for it.
+int try_plain_removal(const DataWords& words, Client& client, const RowChange& change) {
+  const auto recorded = model::recorded_tables(client, words.table);
+  if (recorded && !recorded->empty())
+    return refuse(change.explained(client, Error(Errc::invalid_argument, "nothing would be removed")));
+  const auto value = client.get(words.table, words.key);
+  if (!value) return refuse(value.error());
+  return *value ? print_removed(words, {{{words.table, 1}}}) : missing(words);
 }
 
 int run_del(const DataWords& words) {
-  return change_row(words, std::nullopt);
+  auto client = client_for(words);
+  if (!client) return refuse(client.error());
+  auto change = RowChange::of(*client, words.table, words.key, std::nullopt);
+  if (!change) return refuse(change.error());
+  if (words.dry_run && !change->is_correction) return try_plain_removal(words, *client, *change);
+  if (words.dry_run) change->arguments.emplace_back(detail::dry_run_argument);
+  const auto result = run_command(*client, words, change->command, change->arguments);
+  if (!result) {
+    const auto undone = model::error_as<detail::RemovedRows>(result.error());
+    return undone ? print_removed(words, *undone) : refuse(change->explained(*client, result.error()));
+  }
+  if (*result == std::string_view("\0", 1)) return missing(words, change->is_correction);
+  detail::RemovedRows removed;
+  const bool has_counts = change->is_correction && decode_value(std::string_view(*result).substr(1), removed);
+  return has_counts ? print_removed(words, removed) : int{Exit::done};
 }
 
 int list_tables(const DataWords& words, Client& client) {
@@ -366,7 +402,10 @@ void add_data(Program& program) {
   add_key(put);
   put.verb.add_option("VALUE", put.words.value, "the value")->required();
 
-  add_key(add_writer("del", "remove a key, or a row of a declared table", run_del));
+  const Part del = add_writer("del", "remove a key, or a row of a declared table", run_del);
+  add_key(del);
+  del.verb.add_flag("--dry-run", del.words.dry_run, "only print how many rows would be removed")
+      ->excludes("--request-id");
 
   const Part ls = add("ls", "list the tables, or the keys and values of a table", run_ls);
   ls.verb.add_option("TABLE", ls.words.table, "the table. Default: list all tables");

@@ -131,6 +131,7 @@ int run_row_import(RowImportArguments& args) {
   });
   if (!loaded) {
     const Error why = loader.wait_for_batches().and_then([&] { return loaded; }).error();
+    loader.discard_staged_rows();
     refuse(why != Errc::invalid_argument || args.file == "-"
                ? why
                : Error(why.code(), fmt::format("{}: {}", args.file, why.message())));
@@ -141,6 +142,7 @@ int run_row_import(RowImportArguments& args) {
   // The position is removed only after the summary is printed. A user who has not seen the summary may run the import
   // again, which must not store the rows twice.
   print(stdout, summary_of_import(loader, args.mode.only_checks));
+  loader.discard_staged_rows();
   loader.remove_position();
   return Exit::done;
 }

@@ -149,7 +149,11 @@ void RowLoader::remove_position() {
 }
 
 Result<void> RowLoader::send_batches(bool is_last) {
-  while (is_last ? !rows_.empty() : unsent_bytes_ > batch_bytes_) {
+  while (is_last ? !rows_.empty() : unsent_bytes_ > std::max(batch_bytes_, window_bytes_)) {
+    if (window_bytes_ > 0 && rows_[std::min(sent_, rows_.size() - 1)].target->recorded != nullptr) {
+      if (auto done = in_flight_.empty() ? store_window(is_last) : await_oldest_batch(); !done) return done;
+      continue;
+    }
     const bool is_busy = in_flight_.size() == batches_in_flight_max ||
                          (!in_flight_.empty() && rows_[sent_ - 1].bytes() > 4 * batch_bytes_);
     if (auto done = is_busy || sent_ == rows_.size() ? await_oldest_batch() : send_batch(); !done) return done;
@@ -247,6 +251,7 @@ std::future<Result<Bytes>> RowLoader::call(const ImportTarget& target, std::size
 void RowLoader::confirm(std::size_t rows) {
   stored_ = rows_[rows - 1].after;
   rows_.erase(rows_.begin(), rows_.begin() + static_cast<std::ptrdiff_t>(rows));
+  staged_ -= std::min(staged_, rows);
   retry_deadline_.reset();
   is_uncertain_ = false;
 }
@@ -264,6 +269,21 @@ Result<void> RowLoader::await_oldest_batch() {
   in_flight_.pop_front();
   if (result && result->done) return sent_ -= count, confirm(count), Result<void>();
   mark_all_unsent();
+  const auto dangling = result ? std::nullopt : model::error_as<model::Dangling>(result.error());
+  if (dangling && may_be_in_cycle(*dangling) && rows_.front().target->recorded != nullptr) {
+    missing_target_ = explain_refusal(result, count).error();
+    window_bytes_ = batch_bytes_;
+    return {};
+  }
+  // Halving the batches either makes them fit into an entry, or finds the row that causes the error.
+  const bool may_be_row =
+      !result && (result.error() == Errc::entry_too_large || result.error() == Errc::invalid_argument);
+  if (count > 1 && may_be_row) return batch_bytes_ /= 2, Result<void>();
+  return explain_refusal(result, count);
+}
+
+/// Returns the error for the first `count` rows, which were not confirmed. Returns none if they should be sent again.
+Result<void> RowLoader::explain_refusal(const Result<BatchResult>& result, std::size_t count) {
   const auto refused = result ? detail::RefusedRow{result->failed_step, ""}
                               : model::error_as<detail::RefusedRow>(result.error()).value_or(detail::RefusedRow());
   if (refused.number >= 1 && refused.number <= count)
@@ -272,19 +292,13 @@ Result<void> RowLoader::await_oldest_batch() {
   if (result) return reread_position(Error(Errc::overloaded, "another import of these rows is running"));
   if (!is_permanent_import_error(result.error())) return reread_position(result.error());
   if (const auto dangling = model::error_as<model::Dangling>(result.error())) {
-    const std::string why = fmt::format(
-        "{}. Import that row first. If rows refer to each other in a cycle, declare {}.{} as "
-        "model::dropped() and migrate. Then import again, and add the reference back",
-        result.error().message(), dangling->table, dangling->rule);
+    const std::string why = result.error().message() + ". Import that row first";
     for (std::size_t at = count; at-- > 0;) {
       if (rows_[at].target->table == dangling->table && state::key_value_text(rows_[at].key) == dangling->key)
         return at_line(rows_[at].after.line, why);
     }
     return fail(Errc::invalid_argument, why);
   }
-  // Halving the batches either makes them fit into an entry, or finds the row that causes the error.
-  const bool may_be_row = result.error() == Errc::entry_too_large || result.error() == Errc::invalid_argument;
-  if (count > 1 && may_be_row) return batch_bytes_ /= 2, Result<void>();
   return at_line(rows_.front().after.line, result.error().message());
 }
 

@@ -21,6 +21,8 @@
 #include <vector>
 
 #include "cli/rows/targets.hpp"
+#include "flotilla/model/errors.hpp"
+#include "flotilla/standard.hpp"
 
 namespace flotilla::cli {
 
@@ -49,6 +51,8 @@ class RowLoader {
   /// Waits for the batches in flight after an error. One of them may fail at an earlier row, and its error is then
   /// returned.
   Result<void> wait_for_batches();
+  /// Removes the rows that still wait in the database for the rest of their cycle.
+  void discard_staged_rows();
   /// Removes the position, after which the same rows count as a new import. Requires: finish() has succeeded.
   void remove_position();
 
@@ -88,6 +92,15 @@ class RowLoader {
   std::future<Result<Bytes>> call(const ImportTarget& target, std::size_t first, std::size_t count,
                                   std::string_view from, std::string_view to);
   Result<void> await_oldest_batch();
+  Result<void> explain_refusal(const Result<BatchResult>& result, std::size_t count);
+  // These are in loader_cycles.cpp.
+  bool may_be_in_cycle(const model::Dangling& dangling) const;
+  Result<BatchResult> call_staged(const ImportTarget& target, std::string_view action, std::string_view what,
+                                  std::string_view to);
+  Result<void> stage(std::size_t count);
+  Result<BatchResult> commit(std::size_t count, bool is_last);
+  Result<void> store_window(bool has_all_rows);
+
   Result<void> reread_position(const Error& why);
   void mark_all_unsent();
   void confirm(std::size_t rows);
@@ -110,6 +123,10 @@ class RowLoader {
   std::size_t batch_bytes_ = std::size_t{256} << 10;
   std::unordered_set<std::string> seen_;  ///< a hash of each key; only used by a dry run
   bool is_uncertain_ = false;
+  std::size_t window_bytes_ = 0;  ///< how much store_window() tries next; 0 until a row may be in a cycle
+  std::size_t staged_ = 0;        ///< how many of rows_ are staged
+  const ImportTarget* cycles_target_ = nullptr;  ///< set once rows may be staged
+  std::optional<Error> missing_target_;          ///< why the window has grown
   std::optional<std::chrono::steady_clock::time_point> retry_deadline_;
 };
 

@@ -47,7 +47,8 @@ That needs --cluster or --join. Without them, it refuses to work, or forms a sec
 All members need the same commands. The program `flotilla` has the standard ones (put, remove, batch and others) and, even
 without --redis, those of redis::data_types(). Another program has only those that it passes to run_command_line().
 Both accept named tokens; see `flotilla token`.
-If the program declares tables, the member logs the steps that are pending, and leaves them to `flotilla migrate`.
+If the program declares tables, the member runs their migration steps with --auto-migrate. Without it, it logs the steps
+that are pending, and leaves them to `flotilla migrate`.
 SIGINT and SIGTERM end the member cleanly, and a second signal does not hurry it. Closing its terminal ends it too.
 Without a terminal, it ignores SIGHUP. Log lines go to standard error. The token, the password and the configuration may
 come from a pipe, and the start then waits for its writer.
@@ -67,6 +68,7 @@ struct ServeWords {
   std::vector<std::string> cluster;
   std::vector<std::string> join;
   bool learner = false;
+  bool auto_migrate = false;
   std::string secret;
   std::string certificate;
   std::string key;
@@ -112,6 +114,7 @@ Options options_of(const ServeWords& words) {
     options.cluster = {words.advertise.empty() ? words.listen : words.advertise};
   }
   options.join_as_learner = words.learner;
+  options.auto_migrate = words.auto_migrate;
   options.secret_file = words.secret;
   options.certificate_file = words.certificate;
   options.key_file = words.key;
@@ -241,7 +244,7 @@ bool wait_for_own_cluster(DB& db, const sigset_t& end) {
   return true;
 }
 
-/// A member does not migrate by itself, because that would end the time in which its program can be rolled back.
+/// By default, a member does not migrate by itself, because that would end the time in which its program can be rolled back.
 void log_steps(const Status& status) {
   for (const Status::Step& step : status.steps) {
     if (step.state == Status::Step::State::running) continue;
@@ -252,12 +255,12 @@ void log_steps(const Status& status) {
 }
 
 /// Returns when a signal of `end` arrives, or the member has stopped.
-void wait_for_end(DB& db, const sigset_t& end) {
+void wait_for_end(DB& db, const sigset_t& end, bool logs_steps) {
   for (bool was_ready = false; !arrives(end, std::chrono::seconds(1));) {
     const Status status = db.status();
     if (status.fault) return;
     // Before that, the member may lack the entries of steps that are done.
-    if (status.not_ready.empty() && !std::exchange(was_ready, true)) log_steps(status);
+    if (logs_steps && status.not_ready.empty() && !std::exchange(was_ready, true)) log_steps(status);
   }
 }
 
@@ -369,7 +372,7 @@ int run_serve(const ServeWords& words, const Commands& commands) {
     print_welcome(words, db->status(), commands);
     if (words.services) services = start_services(*db, words.services, end);
     if (services) db->streams().release_early_connections();
-    if (services) wait_for_end(*db, end);
+    if (services) wait_for_end(*db, end, !words.auto_migrate);
   }
   const auto fault = db->status().fault;  // the log has it already
   announce(stderr, fault
@@ -404,6 +407,9 @@ void add_serve(Program& program) {
   add_list(verb, "--join", words.join, "the addresses of some members of the cluster that this member joins",
            check_address);
   verb.add_flag("--learner", words.learner, "with --join: hold all data, but do not vote until `flotilla promote`");
+  verb.add_flag("--auto-migrate", words.auto_migrate,
+                "migrate as soon as all voters declare the same tables, and hold back writes until their constraints "
+                "are enforced");
   add_cluster_id(verb, words.cluster_id, "belong to no other cluster than this one; see Options::cluster_id");
   text("--secret", words.secret, "FILE", "the secret of the cluster, which `flotilla secret` makes");
   text("--certificate", words.certificate, "FILE", "see Options::certificate_file");

@@ -24,7 +24,7 @@ void Settings::take(const std::string& option, const std::string& name, const st
   // These fields have options of their own, which `serve` checks and prints. So --set must not change them.
   for (const std::string_view own :
        {"data_dir", "listen", "advertise", "cluster", "join", "join_as_learner", "bootstrap", "secret_file",
-        "certificate_file", "key_file", "authority_file", "connections_max"}) {
+        "certificate_file", "key_file", "authority_file", "connections_max", "auto_migrate"}) {
     if (field_of_setting(name) == own)
       throw CLI::ValidationError(option, fmt::format("other arguments decide {}; see `serve --help`", name));
   }

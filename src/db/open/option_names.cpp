@@ -104,6 +104,7 @@ constexpr std::pair<std::string_view, Result<void> (*)(Options&, const OptionTex
     {"confirm_answers", set_field<&Options::confirm_answers>},
     {"build_id", set_field<&Options::build_id>},
     {"accept_changed_replay", set_field<&Options::accept_changed_replay>},
+    {"auto_migrate", set_field<&Options::auto_migrate>},
     {"accept_changed_schema", set_field<&Options::accept_changed_schema>},
     {"trailing_entries", set_field<&Options::trailing_entries>},
     {"log_bytes_max", set_field<&Options::log_bytes_max>},

@@ -50,6 +50,8 @@ class CommandSets {
   /// Returns invalid_argument if a voter or this member cannot decode the arguments of this timer. It must wait then,
   /// because its command would fail and never run again. Requires: update().
   std::optional<Error> refuse_timer(const state::CommandPayload& timer) const;
+  /// Whether the log has a member's new program that is not applied yet. Requires: update().
+  bool awaits_sessions() const { return !registering_.empty() || !inherited_.empty(); }
   /// Notes that version() has failed for a call.
   void refused(std::string_view command);
   /// Notes if only some voters can decode the arguments of this call. It is then refused when it is applied.

@@ -42,6 +42,20 @@ Result<void> Leadership::retire_indexes() {
   return {};
 }
 
+void Leadership::advance_migration() {
+  raft::Core& core = parts_.driver.core();
+  if (!options_.auto_migrate || core.role() != Role::leader) return;
+  update_command_sets();
+  const auto begin = [&](const state::StepCall& call) -> Result<Index> {
+    const std::vector<std::string_view> args(call.args.begin(), call.args.end());
+    SharedBytes payload = state::encode_command({}, 0, call.command, args);
+    if (auto refused = propose(raft::EntryType::command, std::move(payload), core.last_time())) return fail(*refused);
+    parts_.driver.schedule();
+    return core.last_index();
+  };
+  migration_.advance({parts_.loop.now(), core.term(), core.facts().term_start, command_sets_.awaits_sessions()}, begin);
+}
+
 Result<std::uint16_t> Leadership::admit(raft::EntryType type, SharedBytes& entry) {
   if (type == raft::EntryType::session) {
     const auto session = state::decode_session(entry.view());
@@ -57,6 +71,12 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, SharedBytes& entry
   if (parts_.tally.is_stuck() && !parts_.tally.own().voting.some_early)
     return fail(Errc::proposal_dropped, "the command waits until a majority has confirmed the earlier ones");
   if (auto retired = retire_indexes(); !retired) return fail(retired.error());
+  if (options_.auto_migrate && !is_schema_command(state::command_name(entry.view()))) {
+    advance_migration();
+    // A full database must still accept the commands that make room for the step.
+    if (migration_.delays_calls(parts_.loop.now()) && !parts_.space.refusal())
+      return fail(Errc::proposal_dropped, "the command waits for a migration step");
+  }
   if (auto known = token_calls_.admit(entry, parts_.driver.core().last_index().next()); !known)
     return fail(known.error());
   const std::string_view payload = entry.view();

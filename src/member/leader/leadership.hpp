@@ -16,6 +16,7 @@
 #include "member/cluster/second_cluster.hpp"
 #include "member/driver/driver.hpp"
 #include "member/leader/arbiter.hpp"
+#include "member/leader/auto_migration.hpp"
 #include "member/leader/command_sets.hpp"
 #include "member/leader/membership.hpp"
 #include "member/leader/silent_voters.hpp"
@@ -66,6 +67,8 @@ class Leadership {
   /// Makes the changes of the members that need no request (see upkeep()), sweeps out expired request ids, and warns of
   /// voters that do not answer.
   void tick();
+  /// Begins the next migration step, if Options::auto_migrate is set. To be called when entries were applied.
+  void advance_migration();
   /// See Status::commands_without_version.
   std::vector<std::string> commands_without_version();
   /// See MemberProgress::lacks.
@@ -91,6 +94,7 @@ class Leadership {
   TokenCalls token_calls_{parts_.store, command_sets_};
   Term term_;                  ///< the last one in which this member has used command_sets_ as the leader
   state::TableParts retired_;  ///< the indexes that it has taken out of use in that term
+  AutoMigration migration_{parts_.store, options_.log_sink};
   SilentVoters silent_voters_;
   Transfers transfers_;
   std::optional<unsigned> asked_ticks_;  ///< see LeaderView

@@ -36,6 +36,7 @@ void Leading::tick(bool has_caught_up) {
   if (timekeeper_.tick() && context_.peers.consensus) context_.peers.consensus->tell_clock();
   leadership_.tick();
   arbiter_.tick();
+  leadership_.advance_migration();
   timers_.advance();
   fitness_.tick();
   const bool is_fit =

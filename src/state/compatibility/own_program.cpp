@@ -9,6 +9,7 @@
 
 #include "base/command_label.hpp"
 #include "base/log_sink.hpp"
+#include "state/compatibility/retyping.hpp"
 #include "state/compatibility/semantic_check.hpp"
 #include "state/compatibility/type_check.hpp"
 #include "state/compatibility/verify.hpp"
@@ -79,6 +80,7 @@ OwnProgram::Others OwnProgram::others_in(const Nodes& nodes) const {
     if (id == self_ || nodes.commands.at(id).empty()) continue;
     const auto notes = ProgramNotes::in(shapes);
     others.have_notes = others.have_notes && notes;
+    others.are_upgraded = others.are_upgraded && Programs({&shapes}).are_all_upgraded();
     others.have_same_meanings = others.have_same_meanings && notes && notes->meanings == notes_->meanings;
   }
   return others;
@@ -113,6 +115,7 @@ Result<void> OwnProgram::check_checkpoint(const Data& data) {
   for (const std::string& difference : found->differences) warn(difference + ". DB::migrate() builds it again");
   for (const std::string& problem : found->broken_rules) warn(problem + ". DB::migrate() applies the rule again");
   notes_->losing = found->losing;
+  notes_->losing.merge(retyping_layouts(data.txn, detail::Declarations::of(commands_)));
   return {};
 }
 
@@ -130,6 +133,12 @@ Result<void> OwnProgram::check_snapshot(const Data& data) {
                     "previous program, close all members, and start them with this one",
                     layout.second, layout.first)));
   }
+  for (const auto& layout : retyping_layouts(data.txn, detail::Declarations::of(commands_))) {
+    if (notes_->losing.contains(layout) || losing_in(data.nodes).contains(layout)) continue;
+    return fail(incompatibility_error(
+        fmt::format("it has other types for the empty table {}. Start the previous program here until it has caught up",
+                    layout.first)));
+  }
   for (const auto& index : found->unmaintained) {
     if (notes_->retired.contains(index)) continue;
     return fail(incompatibility_error(fmt::format(
@@ -144,7 +153,9 @@ Result<void> OwnProgram::check_snapshot(const Data& data) {
 /// `is_own_data` is false for a snapshot of another member.
 Result<void> OwnProgram::check_semantics(const Data& data, bool is_own_data) {
   const detail::Declarations& program = detail::Declarations::of(commands_);
-  if (auto compatible = check_compatible(program, stored_schema_of(data.txn)); !compatible) return compatible;
+  if (auto compatible = check_compatible(program, stored_schema_of(data.txn), retyped_tables(data.txn, program));
+      !compatible)
+    return compatible;
   std::vector<std::string> warnings;
   const auto misreading = [&](const ProgramNotes& writer) {
     const auto problem = misread_rows(data.txn, program, writer, warnings);

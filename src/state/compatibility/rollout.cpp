@@ -10,6 +10,7 @@
 #include "encoding/meaning.hpp"
 #include "encoding/type_tree.hpp"
 #include "flotilla/model/decimal.hpp"
+#include "state/compatibility/retyping.hpp"
 #include "state/schema/declared.hpp"
 #include "state/values/row_errors.hpp"
 
@@ -53,6 +54,7 @@ void require_layouts(detail::WriteTxnState& command, std::string_view table, con
 
 void require_same_writes(detail::WriteTxnState& command, std::string_view table, const StoredTable* stored) {
   const Programs& voters = *command.program().voters;
+  if (stored != nullptr) require_no_retyping(command, table, *stored);
   const auto is_pending = [stored](std::string_view layout) { return stored == nullptr || !stored->offers(layout); };
   const std::string* const disputed = command.is_strict() ? voters.disputed_layout(table) : nullptr;
   if (disputed != nullptr && is_pending(*disputed)) {

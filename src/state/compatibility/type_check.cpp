@@ -4,7 +4,9 @@
 
 #include <fmt/format.h>
 
+#include "encoding/meaning.hpp"
 #include "encoding/type_tree.hpp"
+#include "state/compatibility/edit_advice.hpp"
 #include "state/schema/declared.hpp"
 
 namespace flotilla::state {
@@ -97,8 +99,8 @@ Problem incompatibility_of_index(const detail::TableDeclaration& table, const St
   const detail::IndexDeclaration* const own = find_index(table, stored.name);
   if (own == nullptr) {
     return fmt::format(
-        "the table {} has the index {}, which this program does not declare. To remove an index, declare it as "
-        "model::dropped() and migrate",
+        "the table {0} has the index {1}, which this program does not declare. To remove an index, declare it as "
+        "model::dropped() and migrate. Without its functions, that is `model::dropped(\"{1}\")`",
         table.name, stored.name);
   }
   if (!own->add_keys) return std::nullopt;
@@ -152,24 +154,45 @@ Problem incompatibility_of_targets(const detail::Declarations& program, const de
   return std::nullopt;
 }
 
+/// Returns the type of the stored rows, with its notes if they are known.
+std::string_view stored_meaning(const std::string& table, const StoredFormat& format, const SchemaNotes* notes) {
+  if (notes == nullptr || !notes->meanings.tables.contains(table)) return format.row_type;
+  const auto& rows = notes->meanings.tables.at(table).rows;
+  const auto noted = rows.find(format.layout);
+  return noted != rows.end() && encoding::without_notes(noted->second) == format.row_type ? noted->second
+                                                                                          : format.row_type;
+}
+
+Problem incompatibility_of_keys(std::string_view table, std::string_view stored, std::string_view own) {
+  if (stored == own) return std::nullopt;
+  const std::string old_key = spelling_of(TypeTree::parse(stored).value_or(TypeTree())).value_or("OldKey");
+  return Comparison{fmt::format("the keys of {}", table), true}.texts(
+      stored, own, fmt::format(R"(Another key needs a new table, with model::was<{}>("{}"))", old_key, table));
+}
+
+/// Compares the stored format with the one that the program declares for it, and says which edits would explain a difference.
+Problem incompatibility_of_format(const detail::TableDeclaration& table, const detail::FormatDeclaration& format,
+                                  const StoredTable& stored, const SchemaNotes* notes) {
+  const Comparison rows{fmt::format("the rows of {}", table.name)};
+  if (!rows.texts(stored.format.row_type, format.row_type, {})) return std::nullopt;
+  const auto fits = [&](const TypeTree& old, const TypeTree& own) { return !rows.types(old, own); };
+  return rows.texts(stored.format.row_type, format.row_type,
+                    advice_on_edits(table, format, stored, stored_meaning(table.name, stored.format, notes), fits));
+}
+
 }  // namespace
 
 Problem incompatibility_of_rows(std::string_view table, std::string_view stored, std::string_view own) {
-  return Comparison{fmt::format("the rows of {}", table)}.texts(
-      stored, own,
-      "A row may gain optional fields at its end, and a field may be renamed. Any other change needs a "
-      "model::layout()");
+  return Comparison{fmt::format("the rows of {}", table)}.texts(stored, own, advice_on_layouts);
 }
 
 Problem incompatibility_of_types(std::string_view table, const StoredTable& stored, std::string_view key_type,
                                  std::string_view row_type) {
-  const Comparison keys{fmt::format("the keys of {}", table), true};
-  const std::string advice = fmt::format(R"(Another key needs a new table, with model::was<OldKey>("{}"))", table);
-  if (Problem problem = keys.texts(stored.key_type, key_type, advice)) return problem;
+  if (Problem problem = incompatibility_of_keys(table, stored.key_type, key_type)) return problem;
   return incompatibility_of_rows(table, stored.format.row_type, row_type);
 }
 
-Problem incompatibility_of(const detail::TableDeclaration& table, const StoredTable& stored) {
+Problem incompatibility_of(const detail::TableDeclaration& table, const StoredTable& stored, const SchemaNotes* notes) {
   if (stored.phase != StoredTable::Phase::recorded) return std::nullopt;
   if (stored.is_moving() && table.moves_to != stored.step->name) {
     return fmt::format("the table {0} is being moved to {1}, so the program must still declare {1} with model::was()",
@@ -177,10 +200,16 @@ Problem incompatibility_of(const detail::TableDeclaration& table, const StoredTa
   }
   const detail::FormatDeclaration* const format = find_format(table, stored.format.layout);
   if (format == nullptr) {
-    return fmt::format("the rows of {} are stored in {}, which this program does not declare", table.name,
-                       stored.format.layout.empty() ? "their first layout" : "the layout " + stored.format.layout);
+    if (stored.format.layout.empty())
+      return fmt::format("the rows of {} are stored in their first layout, which this program does not declare",
+                         table.name);
+    return fmt::format(
+        "the rows of {0} are stored in the layout {1}, which this program does not declare. If a newer program has "
+        "migrated, start that one. Otherwise add `model::layout(\"{1}\")` to the parts of the table",
+        table.name, stored.format.layout);
   }
-  if (Problem problem = incompatibility_of_types(table.name, stored, table.key_type, format->row_type)) return problem;
+  if (Problem problem = incompatibility_of_keys(table.name, stored.key_type, table.key_type)) return problem;
+  if (Problem problem = incompatibility_of_format(table, *format, stored, notes)) return problem;
   for (const auto* later = format + 1; later != table.formats.data() + table.formats.size(); ++later) {
     if (std::ranges::count(stored.layouts, later->layout) > 0)
       return fmt::format("the table {} had a layout named {} before. A new layout needs a new name", table.name,
@@ -205,12 +234,13 @@ Problem incompatibility_of(const detail::TableDeclaration& table, const StoredTa
   return std::nullopt;
 }
 
-Problem incompatibility_of(const detail::Declarations& program, std::string_view name, const StoredTable& stored) {
+Problem incompatibility_of(const detail::Declarations& program, std::string_view name, const StoredTable& stored,
+                           const SchemaNotes* notes) {
   if (stored.phase != StoredTable::Phase::recorded) return std::nullopt;
   const detail::TableDeclaration* const table = find_table(program, name);
   if (Problem problem = table == nullptr ? Problem() : incompatibility_of_targets(program, *table, stored))
     return problem;
-  if (table != nullptr && !table->formats.empty()) return incompatibility_of(*table, stored);
+  if (table != nullptr && !table->formats.empty()) return incompatibility_of(*table, stored, notes);
   if (table != nullptr) {
     if (!stored.step || stored.step->kind == StepKind::record || stored.step->kind == StepKind::drop_index)
       return std::nullopt;
@@ -231,10 +261,12 @@ Error incompatibility_error(std::string_view problem) {
           fmt::format("this program does not fit the stored schema: {}. No data was changed", problem)};
 }
 
-Result<void> check_compatible(const detail::Declarations& program, const StoredSchema* schema) {
+Result<void> check_compatible(const detail::Declarations& program, const StoredSchema* schema,
+                              const TableNames& retyped) {
   if (schema == nullptr) return {};
   for (const auto& [name, known] : schema->tables()) {
-    if (const Problem problem = incompatibility_of(program, name, known->stored))
+    if (retyped.contains(name)) continue;
+    if (const Problem problem = incompatibility_of(program, name, known->stored, &schema->notes()))
       return fail(incompatibility_error(*problem));
     const detail::TableDeclaration* const table = find_table(program, name);
     if (known->stored.phase != StoredTable::Phase::recorded || !has_moved(schema, name, table->moves_to)) continue;

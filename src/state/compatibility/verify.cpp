@@ -9,6 +9,7 @@
 
 #include "base/declarations.hpp"
 #include "flotilla/model.hpp"
+#include "state/compatibility/retyping.hpp"
 #include "state/compatibility/rule_check.hpp"
 #include "state/compatibility/type_check.hpp"
 #include "state/rows/rows.hpp"
@@ -133,8 +134,10 @@ Result<Difference> compare_indexes(const ReadTxn& txn, const detail::Declaration
   if (stored_schema_of(txn) == nullptr) return Difference();
   const auto schema = exact_schema(txn);
   if (!schema) return fail(schema.error());
-  if (auto compatible = check_compatible(program, schema->get()); !compatible) return fail(compatible.error());
+  const TableNames retyped = retyped_tables(txn, program);
+  if (auto compatible = check_compatible(program, schema->get(), retyped); !compatible) return fail(compatible.error());
   for (const auto& [name, known] : (*schema)->tables()) {
+    if (retyped.contains(name)) continue;
     const detail::TableDeclaration* const table = find_table(program, name);
     for (const StoredIndex& index : known->stored.indexes) {
       const auto* const declared = table == nullptr ? nullptr : find_index(*table, index.name);

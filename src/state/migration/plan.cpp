@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 
 #include "base/declarations.hpp"
+#include "state/compatibility/retyping.hpp"
 #include "state/compatibility/semantic_check.hpp"
 #include "state/migration/rule_steps.hpp"
 #include "state/schema/declared.hpp"
@@ -43,6 +44,13 @@ class Plan {
     const StoredTable* const stored = recorded(origin);
     if (stored != nullptr && stored->previous) add(StepKind::layout, origin.name, stored->format.layout);
     add(StepKind::move, origin.name, origin.moves_to);
+  }
+
+  /// This comes first, because no command can use such a table until then. Its step also does the work of all layouts.
+  void add_retyping(const detail::TableDeclaration& table) {
+    const StoredTable* const stored = recorded(table);
+    if (stored != nullptr && has_other_types(table, *stored) && needs_retyping(table, *catalog_.schema))
+      add(StepKind::record, table.name, {}, "the table is empty, and gets new types");
   }
 
   void add_changes(const detail::TableDeclaration& table) {
@@ -156,6 +164,7 @@ class Plan {
     const StoredTable* const stored = recorded(table);
     const auto* const format = stored == nullptr ? nullptr : find_format(table, stored->format.layout);
     if (format == nullptr) return add(StepKind::record, table.name, {});
+    if (has_other_types(table, *stored)) return;  // see add_retyping()
     const TableChange change = change_of(table, *stored, catalog_.schema->notes());
     if (stored->key_type != table.key_type || stored->format.row_type != format->row_type ||
         (records_meanings_ && change.is_any))
@@ -194,6 +203,7 @@ class Plan {
 std::vector<Status::Step> plan_steps(const detail::Declarations& program, const Catalog& catalog,
                                      bool records_meanings) {
   Plan plan(catalog, records_meanings);
+  for (const auto& [name, table] : program.tables) plan.add_retyping(*table);
   for (const auto& [name, table] : program.tables) plan.add_urgent_rules(program, *table);
   for (const auto& [name, table] : program.tables) {
     if (table->is_dropped || !table->moves_to.empty()) continue;

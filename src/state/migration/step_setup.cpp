@@ -119,6 +119,7 @@ class StepSetup {
   }
   /// Records changes that need no work on the rows, such as a renamed field or a new optional one.
   Result<bool> describe_again() {
+    if (details_ != nullptr && details_->retyping && size_of(request_.table) == 0) return retype(*details_->retyping);
     if (request_.format.layout != table_.format.layout) return false;
     if (const auto problem =
             incompatibility_of_types(request_.table, table_, request_.key_type, request_.format.row_type))
@@ -130,6 +131,20 @@ class StepSetup {
       if (details_ != nullptr && details_->index_types.contains(index.name))
         index.key_type = details_->index_types.at(index.name);
     }
+    return true;
+  }
+  /// Gives an empty table its new types.
+  bool retype(const Retyping& retyping) {
+    if (retyping.layout != retyping_layout(table_)) return false;  // another caller was faster
+    // Even an index without entries may have runs, and a total that is out of use may have groups.
+    for (const StoredIndex& index : table_.indexes)
+      table_for_step(txn_, index_table(request_.table, index.name)).clear();
+    for (const StoredRule& rule : table_.rules()) {
+      if (rule.kind == RuleKind::total) table_for_step(txn_, index_table(request_.table, rule.name)).clear();
+    }
+    table_ = retyping.table;
+    notes_.meanings.tables.erase(request_.table);
+    if (retyping.meaning != TableMeaning()) notes_.meanings.tables[request_.table] = retyping.meaning;
     return true;
   }
   /// If `previous` is set, an earlier attempt at a layout has failed, and only that layout can begin again.

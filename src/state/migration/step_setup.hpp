@@ -8,6 +8,7 @@
 #include <string>
 
 #include "flotilla/txn.hpp"
+#include "state/compatibility/retyping.hpp"
 #include "state/values/stored_schema.hpp"
 
 namespace flotilla::state {
@@ -37,6 +38,7 @@ struct StepDetails {
   std::set<std::string> sequences;
   bool is_log_structured = false;
   std::optional<StoredRule> rule = {};
+  std::optional<Retyping> retyping = {};  ///< only if all members run release 1.3 or a later one
 };
 
 /// Puts the step into `table`, which the caller then stores. Returns false if the step is not needed, or not yet

@@ -232,7 +232,7 @@ StepCall retire_call(std::string_view table, std::string_view index) {
 }
 
 Result<StepCall> complete_step_call(const Commands& commands, const Catalog& catalog,
-                                    std::span<const std::string_view> args, bool all_run_1_2) {
+                                    std::span<const std::string_view> args, bool all_run_1_2, bool all_run_1_3) {
   const detail::Declarations& program = detail::Declarations::of(commands);
   std::tuple<StepKind, std::string, std::string, std::uint32_t> call;
   if (args.size() != 1 || !decode_value(args[0], call) || std::get<3>(call) == 0)
@@ -258,7 +258,15 @@ Result<StepCall> complete_step_call(const Commands& commands, const Catalog& cat
       if (auto unused = check_drop(commands, step); !unused) return fail(unused.error());
     }
   }
-  const StepDetails details = details_of(program, request);
+  StepDetails details = details_of(program, request);
+  if (request.kind == StepKind::record && stored != nullptr && table != nullptr &&
+      needs_retyping(*table, *catalog.schema)) {
+    if (all_run_1_3) {
+      details.retyping = retyping_of(*table, *stored);
+    } else if (has_other_types(*table, *stored)) {
+      return fail(Errc::unknown_command, "this step needs release 1.3 on all members. Upgrade them, and migrate again");
+    }
+  }
   StepCall entry{only_removes(request.kind) ? schema_removal_command : schema_command,
                  {std::string(begin_action), fingerprint_of(program), encode_value(request)}};
   // The command of release 1.1 is used if it can express the step and some member still needs it, or if the details

@@ -12,12 +12,14 @@
 #include "base/assert.hpp"
 #include "base/declarations.hpp"
 #include "base/log_sink.hpp"
+#include "state/compatibility/retyping.hpp"
 #include "state/compatibility/rollout.hpp"
 #include "state/compatibility/type_check.hpp"
 #include "state/schema/declared.hpp"
 #include "state/tables/rule_writes.hpp"
 #include "state/tables/sorted_build.hpp"
 #include "state/tables/table_copy.hpp"
+#include "state/tables/unenforced.hpp"
 #include "state/tables/unique_claims.hpp"
 #include "state/txn/table_access.hpp"
 #include "state/values/row_errors.hpp"
@@ -91,8 +93,12 @@ OpenTable::OpenTable(const Table& rows, const Opener& opener) : rows_(rows), nam
   // The registered declarations were checked at the start, but the caller may be using another one for this table.
   if (known->accepted.load(std::memory_order_relaxed) != opener.fingerprint && opener.describe != nullptr) {
     const TableDeclaration declared = opener.describe(opener.declared);
-    if (const auto problem = state::incompatibility_of(is_origin_ ? origin_of(declared) : declared, stored))
+    if (const auto problem = state::incompatibility_of(is_origin_ ? origin_of(declared) : declared, stored)) {
+      // Until its step, a reader sees an empty table with a new type like one that is not recorded yet.
+      if (command == nullptr && !is_origin_ && rows_.size() == 0 && state::has_other_types(declared, stored)) return;
+      if (command != nullptr) state::require_stored_types(*command, name_, stored);
       throw Rejected(Errc::invalid_argument, "this declaration does not fit the stored schema: " + *problem);
+    }
     known->accepted.store(opener.fingerprint, std::memory_order_relaxed);
   }
   known_ = known;
@@ -180,6 +186,7 @@ IndexKeys OpenTable::search_keys(std::string_view key) const {
 
 bool OpenTable::write(std::string_view key, std::optional<std::string_view> row, IndexKeys before,
                       IndexKeys after) const {
+  state::check_enforced(*TableAccess::command_of(rows_), name_, !row);
   if (has_rules_) return state::RuleEnforcer(*this).write(key, row, std::move(before), std::move(after));
   WriteTable table = TableAccess::unguarded(rows_);
   const auto write_row = [&] {
@@ -255,6 +262,7 @@ void OpenTable::lacks_entry(std::size_t index, std::string_view key) const {
 }
 
 void OpenTable::clear() const {
+  state::check_enforced(*TableAccess::command_of(rows_), name_, true);
   if (has_rules_) return state::RuleEnforcer(*this).clear();
   TableAccess::unguarded(rows_).clear();
   if (is_recorded() && known().stored.is_moving()) state::TableCopy(rows_, known_->stored.step->name).clear();

@@ -5,6 +5,9 @@
 #include <iterator>
 #include <set>
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include "base/assert.hpp"
 #include "state/schema/declared.hpp"
 #include "state/schema/rule_keys.hpp"
@@ -14,6 +17,12 @@
 
 namespace flotilla::state {
 namespace {
+
+constexpr std::size_t bytes_per_write = detail::WriteTxnState::write_overhead_bytes;
+/// No command can remove more rows than this, so a cascade stops counting here.
+constexpr std::size_t cascade_rows_max = command_write_bytes_max / bytes_per_write;
+/// A smaller cascade ends soon, whether it fits into the command or not.
+constexpr std::size_t measured_cascade_rows = 50'000;
 
 /// Finds all rows that must be removed with some others before it removes any, so that an error in the search changes
 /// nothing. It uses a queue instead of recursion, because a chain of rows can be deeper than the stack.
@@ -28,7 +37,20 @@ class Cascade {
   void add(std::string_view key) {
     for (follow(first_, key); !waiting_.empty(); waiting_.pop_front())
       follow(*waiting_.front().first, waiting_.front().second);
-    first_.keys.erase(Bytes(key));  // a cycle may have led back to this row
+    rows_ -= first_.keys.erase(Bytes(key));  // a cycle may have led back to this row
+  }
+  /// Fails the command before any row is removed if it would exceed command_write_bytes_max anyway.
+  void check_size() const {
+    const detail::WriteTxnState& command = *detail::running_command.state;
+    if (rows_ < measured_cascade_rows || !command.program().voters->are_all_upgraded()) return;
+    std::size_t bytes = command.counted_bytes();
+    for (const auto& [name, reached] : tables_) {
+      const RuleEnforcer writes(reached.table);
+      for (const Bytes& key : reached.keys) {
+        bytes += writes.least_bytes_to_remove(key);
+        if (bytes > command_write_bytes_max) refuse("");
+      }
+    }
   }
   void remove_rows() const try {
     FLOTILLA_ASSERT(waiting_.empty());
@@ -50,6 +72,20 @@ class Cascade {
     std::set<Bytes> keys = {};
   };
 
+  [[noreturn]] void refuse(std::string_view bound) const {
+    std::vector<std::string> counts;
+    for (const auto& [name, reached] : tables_) {
+      if (!reached.keys.empty()) counts.push_back(fmt::format("{} of {}", reached.keys.size(), name));
+    }
+    const Error error(Errc::command_failed,
+                      fmt::format("a removal from {} would cascade to {}{} rows ({}), which is more than one command "
+                                  "may write. Remove those rows first, in several commands",
+                                  first_.table.name(), bound, rows_, fmt::join(counts, ", ")));
+    detail::running_command.state->set_misuse(
+        error);  // as if it had written too much, it fails even if it catches this
+    throw detail::Rejected(error.errc(), error.message());
+  }
+
   Reached& reach(const detail::OpenTable& table) {
     if (const auto known = tables_.find(table.name()); known != tables_.end()) return known->second;
     Reached reached{table};
@@ -65,9 +101,10 @@ class Cascade {
       // A reference that is still being added does not cascade, because its step may fail and could not bring the rows
       // back.
       if (rule.cascades && rule.phase == StoredRule::Phase::ready) {
-        for (Bytes& found : referrers.seek(key, SIZE_MAX)) {
+        for (Bytes& found : referrers.seek(key, rows_max_)) {
           Reached& reached = reach(referrers.table());
           const auto [at, is_new] = reached.keys.insert(std::move(found));
+          if (is_new && ++rows_ == rows_max_) refuse("at least ");
           if (is_new && !reached.referrers.empty()) waiting_.emplace_back(&reached, *at);
         }
       } else if (!referrers.can_seek() || !referrers.seek(key, 1).empty()) {
@@ -76,6 +113,9 @@ class Cascade {
     }
   }
 
+  const std::size_t rows_max_ =
+      detail::running_command.state->program().voters->are_all_upgraded() ? cascade_rows_max : SIZE_MAX;
+  std::size_t rows_ = 0;  ///< in all of tables_
   const std::string_view cleared_;
   std::map<std::string_view, Reached> tables_;
   Reached& first_;
@@ -121,6 +161,7 @@ bool RuleEnforcer::write(std::string_view key, std::optional<std::string_view> r
     return store(key, row, std::move(before), std::move(after));
   Cascade cascade(plain_, false);
   cascade.add(key);
+  cascade.check_size();
   store(key, std::nullopt, std::move(before), {});
   cascade.remove_rows();
   return true;
@@ -131,6 +172,7 @@ void RuleEnforcer::clear() const {
   if (cascade.has_referrers()) {
     for (const KeyValue pair : plain_.rows().all()) cascade.add(pair.first);
   }
+  cascade.check_size();
   plain_.clear();
   for (std::size_t at = 0; at < known_.rule_tables.size(); ++at) {
     if (!known_.rule_tables[at].empty()) groups_at(at).clear();
@@ -138,10 +180,10 @@ void RuleEnforcer::clear() const {
   cascade.remove_rows();
 }
 
-void RuleEnforcer::remove_without_cascade(std::string_view key) const {
+std::optional<detail::IndexKeys> RuleEnforcer::stored_keys(std::string_view key) const {
   const detail::TableDeclaration& declared = *find_table(running_program(), plain_.name());
   const auto row = plain_.rows().get(key);
-  if (!row) return;  // the index that led here was wrong
+  if (!row) return std::nullopt;  // the index that led here was wrong
   detail::IndexKeys keys;
   const auto add = [&](std::optional<std::size_t> position, const auto& compute) {
     if (!position) return;
@@ -157,7 +199,26 @@ void RuleEnforcer::remove_without_cascade(std::string_view key) const {
   } catch (...) {  // a row that cannot be read can still be removed
     keys = plain_.search_keys(key);
   }
-  store(key, std::nullopt, std::move(keys), {});
+  return keys;
+}
+
+void RuleEnforcer::remove_without_cascade(std::string_view key) const {
+  if (auto keys = stored_keys(key)) store(key, std::nullopt, std::move(*keys), {});
+}
+
+std::size_t RuleEnforcer::least_bytes_to_remove(std::string_view key) const {
+  auto keys = stored_keys(key);
+  if (!keys) return 0;
+  std::ranges::sort(*keys);
+  keys->erase(std::unique(keys->begin(), keys->end()), keys->end());
+  std::size_t bytes = bytes_per_write + key.size();
+  for (const auto& [position, one] : *keys) {
+    if (position < detail::first_rule_position)
+      bytes += bytes_per_write + one.size() + key.size();
+    else if (position != detail::unknown_rule_keys_position)
+      bytes += bytes_per_write;
+  }
+  return bytes;
 }
 
 bool RuleEnforcer::store(std::string_view key, std::optional<std::string_view> row, detail::IndexKeys&& before,

@@ -38,8 +38,12 @@ class RuleEnforcer {
   void clear() const;
   /// Removes a row, and ignores the rows that refer to it.
   void remove_without_cascade(std::string_view key) const;
+  /// Returns no more than what that would count towards command_write_bytes_max.
+  std::size_t least_bytes_to_remove(std::string_view key) const;
 
  private:
+  /// Returns the keys of a stored row in the indexes and totals; nullopt if there is no such row.
+  std::optional<detail::IndexKeys> stored_keys(std::string_view key) const;
   /// Writes one row with its indexes and totals, and notes the targets that it lacks.
   bool store(std::string_view key, std::optional<std::string_view> row, detail::IndexKeys&& before,
              detail::IndexKeys&& after) const;

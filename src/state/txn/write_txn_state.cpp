@@ -35,8 +35,6 @@ constexpr unsigned refused = std::numeric_limits<unsigned>::max();  ///< the tab
 /// Number of commands that this process has begun.
 std::atomic<std::uint64_t> commands_begun = 0;
 
-/// What a write costs besides its key and value, so that a command which writes without end fails after some seconds.
-constexpr std::size_t write_overhead_bytes = 256;
 constexpr std::size_t large_value_bytes_min = 8u << 10;
 
 std::chrono::nanoseconds processor_time() noexcept {

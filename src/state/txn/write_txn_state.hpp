@@ -126,6 +126,9 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   /// To be called before each write of the command, also if that changes nothing. Throws if the command has written too
   /// much. That depends only on what the command did, so all members agree.
   void count_write(std::size_t bytes);
+  /// What a write costs besides its key and value, so that a command which writes without end fails after some seconds.
+  static constexpr std::size_t write_overhead_bytes = 256;
+  std::size_t counted_bytes() const noexcept { return written_bytes_; }
   /// Returns the handle of the table. If the stored schema has the table, each write through that handle fails.
   unsigned open_table(std::string_view name, TableKind kind);
   /// Returns a handle of the same table that may write to it, for those who follow the stored schema.

@@ -103,7 +103,7 @@ encoding::MeaningChange compare_parameters(const ProgramNotes& before, const Pro
 }
 
 Programs::Programs(const std::vector<const Shapes*>& members, std::shared_ptr<const ProgramNotes> own)
-    : are_all_known_(!members.empty()) {
+    : are_all_known_(!members.empty()), constraints_(members) {
   if (own) own_ = std::move(own);
   for (const Shapes* shapes : members) {
     if (const auto run = RunNotes::in(*shapes)) builds_.push_back(run->build);
@@ -125,7 +125,8 @@ Programs::Programs(const std::vector<const Shapes*>& members, std::shared_ptr<co
 void Programs::compare_members() {
   for (const ProgramNotes& one : known_) {
     for (const auto& [table, layout] : one.losing) {
-      if (!all_have_layout(table, layout)) disputed_layouts_.emplace(table, layout);
+      if (!layout.starts_with(retyping_prefix) && !all_have_layout(table, layout))
+        disputed_layouts_.emplace(table, layout);
     }
     for (const ProgramNotes& other : known_) {
       for (const auto& [command, text] : one.parameters) {

@@ -12,6 +12,7 @@
 
 #include "encoding/meaning.hpp"
 #include "flotilla/command.hpp"
+#include "state/values/constraints.hpp"
 #include "state/values/payload.hpp"
 #include "state/values/stored_schema.hpp"
 
@@ -19,6 +20,10 @@ namespace flotilla::state {
 
 /// Pairs of the name of a table and the name of one of its indexes, layouts or rules.
 using TableParts = std::set<std::pair<std::string, std::string>>;
+
+/// Begins the name of a lossy layout that stands for the new types of an empty table (compatibility/retyping.hpp). No declared
+/// layout has a zero byte in its name.
+inline constexpr std::string_view retyping_prefix("new\0types ", 10);
 
 /// What a member tells the others about its program. The fields are in the log, in this order.
 struct ProgramNotes {
@@ -77,6 +82,8 @@ class Programs {
   /// Returns a layout that loses data of this table, if only some members have it. They would then write different rows.
   const std::string* disputed_layout(std::string_view table) const;
 
+  const DeclaredConstraints& constraints() const { return constraints_; }
+
   bool have_disputes() const { return !disputes_.empty() || !disputed_layouts_.empty(); }
   /// Returns nullptr unless two of the members disagree about the command.
   const Dispute* dispute(std::string_view command) const { return find(disputes_, command); }
@@ -98,6 +105,7 @@ class Programs {
   bool are_all_known_ = false;
   bool has_differing_old_member_ = false;  ///< a member without notes declares other tables
   std::size_t same_as_own_ = 0;            ///< how many of known_ declare the same tables as this member
+  DeclaredConstraints constraints_;
   Disputes disputes_;
   Disputes own_disputes_;
   std::map<std::string, std::string, std::less<>> disputed_layouts_;

@@ -1,0 +1,181 @@
+// The one-line edits of flotilla/model/edits.hpp, and the error that prints them.
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "model/life.hpp"
+
+namespace flotilla::model_test::edits {
+namespace {
+
+struct First {
+  std::string tube;
+  int priority = 0;
+  int size = 0;
+};
+struct Added {
+  std::string tube;
+  int kicks = 7;
+  int priority = 0;
+  int size = 0;
+};
+struct Widened {
+  std::string tube;
+  int priority = 0;
+  std::int64_t size = 0;
+};
+struct Moved {
+  int priority = 0;
+  int size = 0;
+  std::string tube;
+};
+struct Removed {
+  std::string tube;
+  int size = 0;
+};
+struct All {
+  std::int64_t size = 0;
+  std::string tube;
+  int kicks = 7;
+  std::string owner = "nobody";
+};
+
+constexpr Command<void(int, std::string, int)> put{"put"};
+
+template <class Row>
+constexpr auto jobs(const auto&... parts) {
+  return model::table<int, Row>("jobs", parts...);
+}
+
+template <class Table>
+Commands program(const Table& table) {
+  return Commands().add(table).add(put, [table](WriteTxn& txn, int id, const std::string& tube, int size) {
+    typename Table::Value row;
+    row.tube = tube;
+    row.size = size;
+    table(txn).put(id, row);
+  });
+}
+
+constexpr auto with_all = jobs<All>(model::removed<"priority", std::int32_t, 2>, model::widened<"size", std::int32_t>,
+                                    model::moved<"tube", 1>, model::added<"kicks">, model::added<"owner">);
+
+std::string fingerprint(const auto& table) {
+  std::string text;
+  for (const auto& format : table.flotilla_declaration().formats)
+    text += format.layout + " " + format.row_meaning + ";";
+  return text;
+}
+
+TEST_CASE("an edit declares the same as the layout with a copy of the old structure") {
+  CHECK(fingerprint(jobs<Added>(model::added<"kicks">)) ==
+        fingerprint(jobs<Added>(model::layout<First, Added>("added_kicks"))));
+  CHECK(fingerprint(jobs<Widened>(model::widened<"size", int>)) ==
+        fingerprint(jobs<Widened>(model::layout<First, Widened>("widened_size"))));
+  CHECK(fingerprint(jobs<Moved>(model::moved<"tube", 1>.named("sorted"))) ==
+        fingerprint(jobs<Moved>(model::layout<First, Moved>("sorted"))));
+}
+
+TEST_CASE("edits keep every row through a rolling upgrade, and added fields get their defaults") {
+  Life db(program(jobs<First>()), 3);
+  REQUIRE_OK(db.call(0, put, 0, "old", 10));
+  for (int member = 0; member < 3; ++member) {
+    REQUIRE_OK(db.open(program(with_all), member));
+    REQUIRE_OK(db.call(member, put, member + 1, "mixed", 11 + member));
+  }
+  REQUIRE_OK(db.migrate(0));
+  REQUIRE_OK(db.settle());
+  for (int id = 0; id < 4; ++id) {
+    const All row = with_all(db.txn(2)).at(id);
+    CHECK(std::tuple(row.size, row.tube, row.kicks, row.owner) ==
+          std::tuple(10 + id, id == 0 ? "old" : "mixed", 7, "nobody"));
+  }
+  db.upgrade(program(jobs<All>(model::layout("added_owner"))));
+  CHECK(db.plan().empty());
+}
+
+TEST_CASE("the error for an undeclared change prints the edits") {
+  Life db(program(jobs<First>()));
+  REQUIRE_OK(db.call(0, put, 1, "old", 10));
+  db.close(0);
+  const auto refusal = [&](const Commands& edited) { return db.set_program(0, edited), db.start(0); };
+  CHECK_SAYS(refusal(program(jobs<Added>())), R"(Add `model::added<"kicks">` to the parts of the table)");
+  CHECK_SAYS(refusal(program(jobs<Widened>())), R"(`model::widened<"size", std::int32_t>`)");
+  CHECK_SAYS(refusal(program(jobs<Moved>())), R"(`model::moved<"tube", 1>`)");
+  CHECK_SAYS(refusal(program(jobs<Removed>())), R"(`model::removed<"priority", std::int32_t, 2>`)");
+  CHECK_SAYS(refusal(program(jobs<All>())),
+             R"(`model::removed<"priority", std::int32_t, 2>, model::widened<"size", std::int32_t>, )"
+             R"(model::moved<"tube", 1>, model::added<"kicks">, model::added<"owner">`)");
+  CHECK_SAYS(refusal(program(jobs<All>())), "If you have renamed a field");
+  CHECK_SAYS(refusal(program(jobs<Widened>(model::widened<"size", short>))), "before its layout widened_size");
+  REQUIRE_OK(refusal(program(with_all)));
+}
+
+TEST_CASE("a second edit of the same kind is printed with a name of its own") {
+  Life db(program(jobs<First>(model::widened<"size", short>)));
+  REQUIRE_OK(db.call(0, put, 1, "old", 100'000));
+  CHECK_SAYS(db.open(program(jobs<Widened>(model::layout("widened_size")))),
+             R"(`model::widened<"size", std::int32_t>.named("widened_size_2")`)");
+  db.set_program(0, program(jobs<Widened>(model::widened<"size", short>,
+                                          model::widened<"size", std::int32_t>.named("widened_size_2"))));
+  REQUIRE_OK(db.start(0));
+}
+
+struct Early {
+  std::string tube;
+  int size = 0;
+};
+
+TEST_CASE("an edit may follow a layout that names the newest structure") {
+  const auto ranked = model::layout<Early, Added>("ranked", [](Added& row) { row.priority = row.size / 2; });
+  const auto edited = jobs<Added>(ranked, model::added<"kicks">);
+  Life db(program(jobs<Early>()));
+  REQUIRE_OK(db.call(0, put, 1, "old", 10));
+  db.upgrade(program(edited));
+  REQUIRE_OK(db.migrate(0));
+  const Added row = edited(db.txn()).at(1);
+  CHECK(std::tuple(row.tube, row.kicks, row.priority, row.size) == std::tuple("old", 7, 5, 10));
+  CHECK(edited.flotilla_declaration().formats[1].row_type == detail::type_text<First>());
+}
+
+struct Named {
+  std::string tube;
+  int size = 0;
+  static constexpr std::array field_names{"Tube", "Size"};
+};
+struct NamedWithTags {
+  std::string tube;
+  std::vector<int> tags = {1, 2};
+  int size = 0;
+  static constexpr std::array field_names{"Tube", "Tags", "Size"};
+};
+
+TEST_CASE("a structure with field_names is edited by those names") {
+  const auto tagged = jobs<NamedWithTags>(model::added<"Tags">);
+  Life db(program(jobs<Named>()));
+  REQUIRE_OK(db.call(0, put, 1, "old", 10));
+  db.upgrade(program(tagged));
+  REQUIRE_OK(db.migrate(0));
+  const NamedWithTags row = tagged(db.txn()).at(1);
+  CHECK(std::tuple(row.tube, row.tags, row.size) == std::tuple("old", std::vector{1, 2}, 10));
+}
+
+struct Full {
+  int a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u, v, w;
+  int last = 24;
+};
+
+TEST_CASE("an edit works on a row with the most fields, and a command can need it") {
+  const auto full = jobs<Full>(model::added<"last">);
+  Full row{};
+  row.w = 23;
+  row.last = 0;
+  const Full read = full.formats().read(full.formats().write(0, row));
+  CHECK(std::pair(read.w, read.last) == std::pair(23, 24));
+  CHECK(model::needs(full, model::added<"last">).steps == std::vector<std::string>{"added_last"});
+}
+
+}  // namespace
+}  // namespace flotilla::model_test::edits
