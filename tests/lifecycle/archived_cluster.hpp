@@ -3,7 +3,9 @@
 
 #include <array>
 #include <filesystem>
+#include <functional>
 #include <memory>
+#include <utility>
 
 #include "flotilla/model/consumers.hpp"
 #include "lifecycle/world.hpp"
@@ -50,7 +52,11 @@ class ArchivedMember final : public testing::Machine {
 
 class ArchivedCluster {
  public:
-  ArchivedCluster(std::uint64_t seed, testing::MachineOptions options) : scheduler(seed) {
+  /// Registers further tables and commands for a member that starts.
+  using AddProgram = std::function<void(Commands&, std::size_t member)>;
+
+  ArchivedCluster(std::uint64_t seed, testing::MachineOptions options, AddProgram add_program)
+      : scheduler(seed), add_program_(std::move(add_program)) {
     options.cluster = {"10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000"};
     options.plain_text = true;
     for (std::size_t at = 0; at < member_count; ++at) {
@@ -95,8 +101,11 @@ class ArchivedCluster {
       if (!args[1].empty()) txn.table("t").put(args[0], args[1]);
       return std::to_string(txn.time().time_since_epoch().count());
     });
-    for (const auto& member : members) {
-      if (!member->running()) ArchivedMember::require(member->start(commands));
+    for (std::size_t at = 0; at < member_count; ++at) {
+      if (members.at(at)->running()) continue;
+      Commands own = commands;
+      add_program_(own, at);
+      ArchivedMember::require(members.at(at)->start(own));
     }
     call("ping", {});
     const Index newest = running().status().applied_index;
@@ -135,6 +144,7 @@ class ArchivedCluster {
   std::array<std::unique_ptr<ArchivedMember>, member_count> members;
 
  private:
+  AddProgram add_program_;
   std::uint64_t requests_ = 0;
 };
 

@@ -18,6 +18,11 @@ Id draw_id(World& world) {
   return first_busy_row + static_cast<Id>(world.draw(busy_rows));
 }
 
+/// An empty table accepts even a wrong edit, and cannot be used from then until the migration.
+bool awaits_new_types(const Error& error) {
+  return is_not_ready(error) && says(error.message(), {"new types for the empty table"});
+}
+
 }  // namespace
 
 Result<Page> Order::ask(const ReadTxn& txn, const Question& question) const try {
@@ -101,6 +106,7 @@ bool TablePart::excuses_write(const Error& error, const Model&) const {
 
 bool TablePart::excuses_read(const Order& order, const Result<Page>& answer) const {
   if (answer || !is_not_ready(answer.error()) || order.index.empty()) return false;
+  if (meant.empty() && rollout.is_pending() && versions[rollout.edit].verdict == Verdict::wrong) return true;
   const auto is_kept_by = [&](std::size_t version) {
     return std::ranges::any_of(codes_[version].orders,
                                [&](const Order& one) { return one.index == order.index && !one.is_dropped; });
@@ -126,7 +132,7 @@ Result<Bytes> TablePart::put(World& world, std::size_t member, const Model& rows
     world.count(rollout.is_mixed() ? "writes while programs differ" : "writes");
   } else if (true_duplicate(result.error(), rows)) {
     world.count("duplicates refused");
-  } else if (!rollout.is_pending() || !excuses_write(result.error(), rows)) {
+  } else if (!rollout.is_pending() || !(awaits_new_types(result.error()) || excuses_write(result.error(), rows))) {
     throw Violation("a write is refused without a true cause", result.error().message());
   } else {
     world.count("writes refused during a release");
@@ -144,7 +150,7 @@ void TablePart::remove(World& world, Id id) {
   if (!is_writable(member)) return;
   world.say(fmt::format("member {} removes row {} from {}", member, id, name));
   const Result<bool> existed = RemoveRow::result(world.call(member, "remove_" + name, {encode_value(id)}));
-  if (!existed && !(rollout.is_pending() && excuses_write(existed.error(), {})))
+  if (!existed && !(rollout.is_pending() && (awaits_new_types(existed.error()) || excuses_write(existed.error(), {}))))
     throw Violation("a write is refused without a true cause", existed.error().message());
   if (existed && *existed != (meant.erase(id) > 0))
     throw Violation("a wrong answer from " + name, fmt::format("remove() returns {}", *existed));
