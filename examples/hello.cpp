@@ -14,9 +14,8 @@ int main() {
     visits(txn).put(name, count);
     return count;
   });
-  flotilla::Options options{.data_dir = "hello.data"};
+  flotilla::Options options{.data_dir = "hello.data", .auto_migrate = true};
   auto db = flotilla::DB::open(options, commands).value();  // fails if the stored types are others
-  if (auto migrated = db.migrate(); !migrated) std::cerr << migrated.error() << "\n";
-  const long visit = db.call(greet, "alice").value();  // on disk when call() returns
+  const long visit = db.call(greet, "alice").value();       // on disk when call() returns
   std::cout << "hello, visit number " << visit << "\n";
 }

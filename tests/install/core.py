@@ -25,8 +25,8 @@ def member_source():
             ('int main() {', 'int main(int, char** words) {'),
             ('  auto db = ', '  options.listen = words[1];\n  options.cluster = {words[2], words[3], words[4]};\n'
                              '  auto db = '),
-            ('  if (auto migrated', '  if (!db.wait_ready(3)) return 1;\n  if (auto migrated'),
-            ('  const long visit = ', '  for (std::string line; std::cout << std::flush, getline(std::cin, line);) {\n'
+            ('  const long visit = ', '  if (!db.wait_ready(3)) return 1;\n'
+                                      '  for (std::string line; std::cout << std::flush, getline(std::cin, line);) {\n'
                                       '  if (line == "leads") {\n'
                                       '    std::cout << (db.status().role == flotilla::Role::leader) << "\\n";\n'
                                       '    continue;\n  }\n  const long visit = ')):
