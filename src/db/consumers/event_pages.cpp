@@ -54,46 +54,44 @@ bool EventPageWriter::is_full() const {
   return events_ >= events_max_ || bytes_.size() >= event_page_bytes;
 }
 
-bool EventPageWriter::wants(const state::EffectOp& op) const {
+bool EventPageWriter::wants(const state::EffectOp& op, const state::StoredSchema& before) const {
   const bool is_message = op.kind == state::EffectOp::Kind::notify;
   const std::vector<std::string>& names = is_message ? interest_.topics : interest_.tables;
   if (!interest_.tables.empty() || !interest_.topics.empty())
     return std::binary_search(names.begin(), names.end(), op.table);
   // A consumer that names nothing gets all topics and tables, except internal tables and those owned by another table.
-  const std::string* const owner = schema_.owner_of(op.table);
-  return is_message || (!op.table.starts_with("flotilla:") && (owner == nullptr || *owner == op.table));
+  const auto is_owned = [&](const state::StoredSchema& schema) {
+    const std::string* const owner = schema.owner_of(op.table);
+    return owner != nullptr && *owner != op.table;
+  };
+  return is_message || (!op.table.starts_with("flotilla:") && !is_owned(schema_) && !is_owned(before));
 }
 
 void EventPageWriter::add(const journal::Volume& volume, Index through) {
   schema_ = volume.schema ? *volume.schema : state::StoredSchema();
   volume.each([&](Index index, const state::EffectRecord& record, std::string_view) {
-    // A migration step writes its first rows before it stores their layout or index, and its last rows before it
-    // removes those from the schema. So schema rows that add something take effect before the entry's events, and those
-    // that remove something take effect after them.
+    // A migration step writes its first rows before it stores their layout, and its last rows before it removes their
+    // table from the schema. So types and their notes take effect before the entry's events, and drops after them.
+    std::optional<state::StoredSchema> before;
     const auto learn_schema = [&](bool is_before_events) {
-      bool has_any = false;
       std::string_view rest = record.ops;
       for (state::EffectOp op; state::take_op(rest, op);) {
         auto stored = op.kind == state::EffectOp::Kind::schema ? state::decode_stored_table(op.value) : std::nullopt;
         if (!stored) continue;
-        has_any = true;
-        const state::KnownTable* const known = schema_.find(op.key);
-        const bool removes_something =
-            known != nullptr && (!stored->is_guarded() || stored->indexes.size() < known->stored.indexes.size() ||
-                                 stored->rules().size() < known->stored.rules().size());
-        if (!is_before_events || !removes_something) schema_.set(std::string(op.key), std::move(*stored));
+        if (!before) before = schema_;
+        if (!is_before_events || stored->is_guarded() || op.key == state::SchemaNotes::row_name)
+          schema_.set(std::string(op.key), std::move(*stored));
       }
-      return has_any;
     };
-    const bool changes_schema = learn_schema(true);
+    learn_schema(true);
     std::string_view rest = index > position_ ? record.ops : std::string_view();
     std::uint32_t number = 0;
     for (state::EffectOp op; state::take_op(rest, op);) {
       if (op.kind > state::EffectOp::Kind::notify) continue;
-      if (wants(op)) add_event(index, record, number, op);
+      if (wants(op, before ? *before : schema_)) add_event(index, record, number, op);
       ++number;
     }
-    if (changes_schema) learn_schema(false);
+    if (before) learn_schema(false);
     position_ = std::max(position_, index);
     return index < through && !is_full();
   });

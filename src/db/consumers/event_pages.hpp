@@ -39,7 +39,8 @@ class EventPageWriter {
   Bytes finish(const ClusterId& cluster, bool is_last, std::optional<std::uint64_t> digest = {});
 
  private:
-  bool wants(const state::EffectOp& op) const;
+  /// `before` is the schema before the entry, which may have removed an index.
+  bool wants(const state::EffectOp& op, const state::StoredSchema& before) const;
   void add_event(Index index, const state::EffectRecord& record, std::uint32_t number, const state::EffectOp& op);
 
   const model::Interest interest_;
