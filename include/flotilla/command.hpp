@@ -134,6 +134,7 @@ struct CommandTypes {
   std::string result_type = {};
   std::vector<std::string> parameter_meanings = {};  ///< also with the names of enumerators and alternatives
   std::string result_meaning = {};
+  std::vector<std::string> parameter_names = {};  ///< empty unless the Command has them
 };
 
 /// Describes a command to callers that discover the commands at run time.
@@ -205,7 +206,8 @@ class Commands {
   }
   template <class Signature, class F>
   Commands& add(const Command<Signature>& command, unsigned version, F run) {
-    return insert(std::string(command.name()), version, {command.function(std::move(run)), false, command.types()});
+    return insert(std::string(command.name()), version,
+                  {command.function(std::move(run)), false, command.named_types()});
   }
   /// Registers a command that only removes data, or writes nothing. Such commands are accepted even if the database has
   /// no room for other commands (Errc::map_full, Options::state_bytes_max), so that an application can always make
@@ -218,7 +220,8 @@ class Commands {
   }
   template <class Signature, class F>
   Commands& add_removing(const Command<Signature>& command, unsigned version, F run) {
-    return insert(std::string(command.name()), version, {command.function(std::move(run)), true, command.types()});
+    return insert(std::string(command.name()), version,
+                  {command.function(std::move(run)), true, command.named_types()});
   }
   /// Registers tables and sequences of model.hpp, or model::tokens.
   template <class First, class... More>

@@ -34,6 +34,7 @@
 #ifndef FLOTILLA_TYPED_HPP  // not `#pragma once`, because of the end of this file
 #define FLOTILLA_TYPED_HPP
 
+#include <array>
 #include <chrono>
 #include <concepts>
 #include <cstddef>
@@ -302,6 +303,18 @@ class Command<R(P...)> {
  public:
   template <std::size_t Size>
   constexpr explicit Command(const char (&name)[Size]) : name_(name, Size - 1) {}
+  /// Also names each parameter, as in `pay{"pay", "from", "to"}`. Members then notice if two of one type change places.
+  template <std::size_t Size, std::size_t... Sizes>
+  requires(sizeof...(Sizes) > 0) constexpr Command(const char (&name)[Size], const char (&... parameters)[Sizes])
+      : name_(name, Size - 1), parameters_{parameters...} {
+    static_assert(sizeof...(Sizes) == sizeof...(P), "a Command names all of its parameters, or none");
+    for (std::size_t at = 0; at < sizeof...(P); ++at) {
+      bool is_taken = *parameters_[at] == '\0';
+      for (std::size_t other = 0; other < at; ++other)
+        is_taken |= std::string_view(parameters_[other]) == parameters_[at];
+      if (is_taken) throw std::invalid_argument("each parameter of a Command needs a name of its own");
+    }
+  }
 
   constexpr std::string_view name() const noexcept { return name_; }
   CallOf<R> operator()(const P&... values) const { return {name_, {encode_value(values)...}}; }
@@ -316,6 +329,14 @@ class Command<R(P...)> {
     if constexpr (!std::is_void_v<R>) types.result_type = detail::type_text<R>();
     if constexpr (!std::is_void_v<R>) types.result_meaning = detail::meaning_text<R>();
     return types;
+  }
+  /// Returns types() with the names of the parameters.
+  CommandTypes named_types() const {
+    CommandTypes named = types();
+    for (const char* const name : parameters_) {
+      if (name != nullptr) named.parameter_names.emplace_back(name);
+    }
+    return named;
   }
   /// Wraps `run` in a command function. If a call has the wrong number of arguments, or an argument of the wrong type,
   /// it fails with invalid_argument on every member, and `run` is not called. If `run` returns an integer that does not
@@ -358,6 +379,7 @@ class Command<R(P...)> {
 
  private:
   std::string_view name_;
+  std::array<const char*, sizeof...(P)> parameters_ = {};
 };
 
 /// A std::future for the result of a typed command. Move-only.

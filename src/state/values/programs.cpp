@@ -8,6 +8,7 @@
 
 #include "base/command_label.hpp"
 #include "base/declarations.hpp"
+#include "flotilla/detail/type_text.hpp"
 #include "flotilla/encoding.hpp"
 #include "state/values/run_notes.hpp"
 
@@ -53,6 +54,17 @@ void note_table(const detail::TableDeclaration& table, ProgramNotes& notes) {
   }
 }
 
+/// Returns the parameters as the meaning of a tuple. Its parts have names if the command declares them.
+std::string parameters_text(const CommandTypes& types) {
+  std::vector<std::string> parts = types.parameter_meanings;
+  for (std::size_t at = 0; at < parts.size() && at < types.parameter_names.size(); ++at) {
+    detail::TypeWriter name(false);
+    name.field(types.parameter_names[at]);
+    parts[at].insert(0, name.take());
+  }
+  return fmt::format("tuple({})", fmt::join(parts, ","));
+}
+
 std::optional<Programs::Dispute> dispute_between(const ProgramNotes& before, const ProgramNotes& now,
                                                  std::string_view command) {
   const encoding::MeaningChange change = compare_parameters(before, now, command);
@@ -71,7 +83,7 @@ ProgramNotes ProgramNotes::of(const Commands& commands) {
     // An application may have filled in CommandTypes itself, without meanings.
     const std::optional<CommandTypes>& types = versions.rbegin()->second.types;
     if (types && types->parameter_meanings.size() == types->parameters.size())
-      notes.parameters[name] = fmt::format("tuple({})", fmt::join(types->parameter_meanings, ","));
+      notes.parameters[name] = parameters_text(*types);
   }
   return notes;
 }
