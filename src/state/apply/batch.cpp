@@ -64,7 +64,8 @@ Error normalised_as_in_0_1(const Error& error) {
 }
 
 /// Whether a call that has ended with this error can still run under its request id, for example with a renewed sign-in.
-bool leaves_request_open(const CommandPayload& payload, const Error& error) {
+bool leaves_request_open(const CommandPayload& payload, const Error& error, const Programs& voters) {
+  if (voters.are_all_upgraded() && model::error_as<model::NotReady>(error)) return true;
   return error == Errc::session_full || (payload.caller.secret && model::is_unknown_token(error));
 }
 
@@ -315,7 +316,8 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
     if (auto kept = keep_failed_timer(entry, ending->result.error()); !kept) return fail(kept.error());
   }
   const std::string& caveat = state_.findings().caveat;
-  if (is_named(payload) && (ending->result || !leaves_request_open(payload, ending->result.error()))) {
+  if (is_named(payload) &&
+      (ending->result || !leaves_request_open(payload, ending->result.error(), parts_.voter_shapes.programs()))) {
     int code =
         parts_.requests.store(rows(), payload, entry.index, time_of(entry), ending->result, ending->replicated_text);
     if (ending->result) stored_caveat_ = caveat;
