@@ -90,7 +90,8 @@ class OpenTable {
   /// Returns a number that changes with each write of the command.
   std::uint64_t writes() const;
   /// Call this before storing a `row` with values that the stored layout would discard. It throws, or logs a warning.
-  void report_loss(std::string_view key, std::string_view row) const;
+  /// `kept` is that row as it would be read back.
+  void report_loss(std::string_view key, std::string_view row, std::string_view kept) const;
   /// Takes the next number of a sequence that is above `highest`. An empty `sequence` stands for the table's own. Throws if the number
   /// would exceed `largest`.
   std::int64_t take_id(std::string_view sequence, std::int64_t highest, std::int64_t largest) const;

@@ -371,8 +371,8 @@ class DeclaredRows {
     std::optional<V> read_back;
     if (format != formats.newest) {
       read_back = declared_->read_row(bytes, value);
-      if (const Bytes whole = encode_row_value(row); encode_row_value(*read_back) != whole)
-        open_.report_loss(bytes, whole);
+      if (const Bytes whole = encode_row_value(row), kept = encode_row_value(*read_back); kept != whole)
+        open_.report_loss(bytes, whole, kept);
     }
     if (value != unchanged)
       writable().write(bytes, value, std::move(before), keys_of(key, bytes, read_back ? *read_back : row));

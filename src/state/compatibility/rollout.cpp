@@ -7,6 +7,7 @@
 
 #include "base/declarations.hpp"
 #include "base/log_sink.hpp"
+#include "encoding/lost_field.hpp"
 #include "encoding/meaning.hpp"
 #include "encoding/type_tree.hpp"
 #include "flotilla/model/decimal.hpp"
@@ -119,6 +120,31 @@ bool check_truncation(detail::WriteTxnState& command, std::string_view table, co
   log_line(*command.program().log_sink, LogLevel::warning, "{}", truncation);
   command.set_caveat(std::move(truncation));
   return true;
+}
+
+void refuse_lost_value(detail::WriteTxnState& command, std::string_view table, const StoredTable* stored,
+                       KeyValue written, std::string_view kept) {
+  const Programs& voters = *command.program().voters;
+  const auto has_own_layouts = [&](const ProgramNotes& voter) {
+    const auto theirs = voter.meanings.tables.find(table), own = voters.own().meanings.tables.find(table);
+    return theirs != voter.meanings.tables.end() && theirs->second.rows == own->second.rows;
+  };
+  if (!voters.are_all_upgraded() || !voters.are_all_known() || !std::ranges::all_of(voters.known(), has_own_layouts))
+    return;
+  const auto& declared = *find_table(detail::Declarations::of(*command.program().commands), table);
+  const auto* const format =
+      stored == nullptr ? &declared.formats.front() : find_format(declared, stored->format.layout);
+  // A lossy layout is meant to change values.
+  if (std::any_of(format + 1, &declared.formats.back() + 1, [](const auto& later) { return later.is_lossy; })) return;
+  const auto own = TypeTree::parse(declared.formats.back().row_meaning), old = TypeTree::parse(format->row_meaning);
+  const auto field = own && old ? encoding::lost_field(*own, *old, written.second, kept) : std::nullopt;
+  if (!field) return;
+  command.came_too_early();
+  throw not_ready_error(
+      table, {},
+      fmt::format("the row {} of {} is still stored in a layout that would change {}. Call DB::migrate()",
+                  key_text(declared.key_type, written.first), table,
+                  field->empty() ? "its value" : "the field " + *field));
 }
 
 }  // namespace flotilla::state

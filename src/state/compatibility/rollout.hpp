@@ -23,4 +23,9 @@ void require_same_writes(detail::WriteTxnState& command, std::string_view table,
 bool check_truncation(detail::WriteTxnState& command, std::string_view table, const StoredTable* stored,
                       std::string_view key, std::string_view row);
 
+/// Throws model::NotReady if `written` differs from `kept`, the row that would be read back, in a field that the stored
+/// layout has too. It does so only if all voters have the layouts of this program, and so throw too.
+void refuse_lost_value(detail::WriteTxnState& command, std::string_view table, const StoredTable* stored,
+                       KeyValue written, std::string_view kept);
+
 }  // namespace flotilla::state

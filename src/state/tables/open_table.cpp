@@ -278,10 +278,10 @@ std::uint64_t OpenTable::writes() const {
   return TableAccess::command_of(rows_)->written();
 }
 
-void OpenTable::report_loss(std::string_view key, std::string_view row) const {
-  if (state::check_truncation(*TableAccess::command_of(rows_), name_, is_recorded() ? &known().stored : nullptr, key,
-                              row))
-    return;
+void OpenTable::report_loss(std::string_view key, std::string_view row, std::string_view kept) const {
+  const StoredTable* const stored = is_recorded() ? &known().stored : nullptr;
+  if (state::check_truncation(*TableAccess::command_of(rows_), name_, stored, key, row)) return;
+  state::refuse_lost_value(*TableAccess::command_of(rows_), name_, stored, {key, row}, kept);
   // This may happen in every write, so the warning is logged at most once a minute.
   static constinit std::atomic<std::int64_t> last_minute = -1;
   const auto minute =
