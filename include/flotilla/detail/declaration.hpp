@@ -117,6 +117,7 @@ struct OriginDeclaration {
   std::string key_meaning;
   /// Converts a stored key, and throws if it would not convert back. Empty if the keys stay as they are.
   std::function<Bytes(std::string_view key)> new_key;
+  bool keeps_order = false;  ///< the converted keys sort like the old ones
 };
 
 struct TableDeclaration {

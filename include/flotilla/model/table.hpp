@@ -148,6 +148,7 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin
       using Old = typename Keys::Old;
       table.was = OriginDeclaration{std::string(keys_.origin.name), type_text<Old>(), meaning_text<Old>(), {}};
       if constexpr (Keys::is_converted) {
+        table.was->keeps_order = Origin::template keeps_order<K>();
         table.was->new_key = [keys = keys_](std::string_view key) {
           return stored_key<K>(encode_key(keys.read_old(key)), true);
         };

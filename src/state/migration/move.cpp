@@ -10,6 +10,7 @@
 #include "flotilla/model/origin.hpp"
 #include "state/access/consumer_rows.hpp"
 #include "state/migration/rule_steps.hpp"
+#include "state/schema/declared.hpp"
 #include "state/schema/schema_access.hpp"
 #include "state/tables/sequence.hpp"
 
@@ -57,7 +58,10 @@ void end_move(WriteTxn& txn, const std::string& name, StoredTable& table) {
   hand_over_rules(name, table, step.name);
   discard(txn, name, table);
   step.phase = RunningStep::Phase::complete;
-  table = {.phase = StoredTable::Phase::dropped, .step = step};
+  table = are_voters_upgraded()
+              ? StoredTable::moved(step.name, converts_keys(running_program(), name) ? table.key_type : "")
+              : StoredTable{.phase = StoredTable::Phase::dropped};
+  table.step = step;
 }
 
 }  // namespace flotilla::state

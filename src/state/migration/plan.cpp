@@ -132,8 +132,8 @@ class Plan {
   void add_drops(const detail::TableDeclaration& table) {
     if (table.is_dropped) {
       const StoredTable* const stored = stored_in(catalog_, table.name);
-      const bool exists =
-          stored == nullptr ? catalog_.contains(table.name) : stored->phase != StoredTable::Phase::dropped;
+      const bool exists = stored == nullptr ? catalog_.contains(table.name)
+                                            : stored->phase != StoredTable::Phase::dropped || stored->is_moved();
       if (exists) add(StepKind::drop_table, table.name, {});
     } else if (const StoredTable* const stored = table.moves_to.empty() ? recorded(table) : nullptr) {
       for (const auto& index : table.indexes) {

@@ -19,11 +19,8 @@
 namespace flotilla::state {
 namespace {
 
-/// Whether a move is copying rows to this table.
 bool is_being_filled(std::string_view name) {
-  return running_schema() != nullptr && std::ranges::any_of(running_schema()->tables(), [name](const auto& table) {
-           return table.second->stored.is_moving() && table.second->stored.step->name == name;
-         });
+  return running_schema() != nullptr && running_schema()->is_being_filled(name);
 }
 
 /// Has one function for each kind of step. Each returns false if the step is not needed, or not yet possible.

@@ -26,6 +26,11 @@ const detail::RuleDeclaration* find_rule(const detail::TableDeclaration& table, 
   return at == table.rules.end() ? nullptr : &*at;
 }
 
+bool converts_keys(const detail::Declarations& program, std::string_view origin) {
+  const detail::TableDeclaration* const table = find_table(program, origin);
+  return table != nullptr && !table->moves_to.empty() && find_table(program, table->moves_to)->was->new_key;
+}
+
 std::vector<std::pair<Bytes, Bytes>> index_pairs(const detail::IndexDeclaration& index, std::string_view key,
                                                  std::string_view row) {
   std::vector<Bytes> keys;

@@ -15,6 +15,9 @@ const detail::FormatDeclaration* find_format(const detail::TableDeclaration& tab
 const detail::IndexDeclaration* find_index(const detail::TableDeclaration& table, std::string_view name);
 const detail::RuleDeclaration* find_rule(const detail::TableDeclaration& table, std::string_view name);
 
+/// Whether a model::was() names this table, and gives its rows other keys.
+bool converts_keys(const detail::Declarations& program, std::string_view origin);
+
 /// Returns the pairs that a row must have in an index. Throws what the functions of the program throw.
 std::vector<std::pair<Bytes, Bytes>> index_pairs(const detail::IndexDeclaration& index, std::string_view key,
                                                  std::string_view row);

@@ -19,6 +19,10 @@ const detail::Declarations& running_program() {
   return detail::Declarations::of(*detail::running_command.state->program().commands);
 }
 
+bool are_voters_upgraded() {
+  return detail::running_command.state->program().voters->are_all_upgraded();
+}
+
 const StoredSchema* running_schema() {
   return detail::running_command.state->catalog().schema.get();
 }

@@ -20,6 +20,8 @@ std::uint64_t schema_revision(const ReadTxn& txn);
 // ---- only in a command
 
 const detail::Declarations& running_program();
+/// See Programs::are_all_upgraded().
+bool are_voters_upgraded();
 /// Returns nullptr if the database has no stored schema.
 const StoredSchema* running_schema();
 // These two return a copy to change, which is empty if nothing is stored.

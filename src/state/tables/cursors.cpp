@@ -1,9 +1,13 @@
 // The cursors of Selection::page() on a declared table (FORMAT.md#page-cursors).
+#include <fmt/format.h>
+
 #include "encoding/page_cursors.hpp"
 #include "encoding/type_tree.hpp"
 #include "flotilla/detail/open_table.hpp"
 #include "flotilla/selection.hpp"
+#include "state/txn/database.hpp"
 #include "state/txn/table_access.hpp"
+#include "state/values/readers_program.hpp"
 
 namespace flotilla::detail {
 namespace {
@@ -15,23 +19,85 @@ bool is_key_of(const state::StoredTable& table, std::string_view index, std::str
   return !type || type->value_of_key(key);
 }
 
+/// A command may store its cursor, so it gets a plain key for as long as a voter would give it one.
+bool takes_plain_keys(const Table& rows) {
+  const WriteTxnState* const command = TableAccess::command_of(rows);
+  return command != nullptr && !command->program().voters->are_all_upgraded();
+}
+
+/// The table from which the rows of another one have moved. Its cursors may still be stored.
+class FormerTable {
+ public:
+  explicit FormerTable(const OpenTable& table) : table_(table) {
+    const state::StoredSchema& schema = *TableAccess::state_of(table.rows()).catalog().schema;
+    name_ = schema.moved_from(table.name());
+    if (name_ != nullptr) old_key_type_ = schema.find(*name_)->stored.key_type;
+  }
+
+  bool had_other_keys() const { return !old_key_type_.empty(); }
+  /// Returns the present key for a cursor of the former table, and nullopt for any other cursor. Throws if no key
+  /// stands for the same place.
+  std::optional<Bytes> key_of(std::string_view cursor, const state::StoredTable& stored, std::string_view index,
+                              bool is_backward) const {
+    std::optional<Bytes> key =
+        name_ == nullptr ? std::nullopt : encoding::PageCursors(*name_, index, is_backward).key_of(cursor);
+    // Only the entries of an index that is not unique include the key of their row.
+    const state::StoredIndex* const listed = stored.index(index);
+    const bool has_old_key = had_other_keys() && (index.empty() || (listed != nullptr && !listed->is_unique));
+    if (!key || !has_old_key) return key == cursor ? std::nullopt : key;
+    if (index.empty()) {
+      if (!is_key_of({.key_type = std::string(old_key_type_)}, {}, *key)) return std::nullopt;
+      if (const OriginDeclaration* const was = origin(); was != nullptr && was->keeps_order) return was->new_key(*key);
+    }
+    throw Rejected(
+        Errc::invalid_argument,
+        fmt::format("this cursor is one of {}, whose rows have other keys in {}. Begin again with the first page",
+                    *name_, table_.name()));
+  }
+
+ private:
+  /// Returns the model::was() that converts the keys. In a command, it counts only if all voters still declare it.
+  const OriginDeclaration* origin() const {
+    WriteTxnState* const command = TableAccess::command_of(table_.rows());
+    const auto& tables =
+        command != nullptr
+            ? Declarations::of(*command->program().commands).tables
+            : static_cast<ReadTxnState&>(TableAccess::state_of(table_.rows())).database().program()->tables;
+    const auto at = tables.find(table_.name());
+    const bool has_it =
+        at != tables.end() && at->second->was && at->second->was->name == *name_ && at->second->was->new_key;
+    if (command != nullptr) {
+      if (!command->program().voters->all_have_layout(*name_, '\0' + std::string(table_.name()))) return nullptr;
+      if (!has_it) command->refuse_entry(fmt::format("uses a cursor of {}, whose keys this program lacks", *name_));
+    }
+    return has_it ? &*at->second->was : nullptr;
+  }
+
+  const OpenTable& table_;
+  const std::string* name_;  ///< nullptr if there is no such table
+  std::string_view old_key_type_;
+};
+
 }  // namespace
 
 Bytes OpenTable::cursor_of(std::string_view key, std::string_view index, const Range& range) const {
-  // A command may store its cursor, so it must get the plain key, as in earlier releases. A table with text keys also
-  // uses the plain key, because people pass such cursors on as text.
-  if (TableAccess::command_of(rows_) != nullptr || !is_recorded()) return Bytes(key);
-  if (index.empty() && known().stored.key_type == "text") return Bytes(key);
+  if (takes_plain_keys(rows_) || !is_recorded()) return Bytes(key);
+  // People pass the cursors of text keys on as text. After a change of the keys, a plain key would be ambiguous.
+  if (index.empty() && known().stored.key_type == "text" && !FormerTable(*this).had_other_keys()) return Bytes(key);
   return encoding::PageCursors(name_, index, Ranges::is_backward(range)).cursor_of(key);
 }
 
 Bytes OpenTable::key_of_cursor(std::string_view cursor, std::string_view index, const Range& range) const {
-  if (TableAccess::command_of(rows_) != nullptr) return Bytes(cursor);
+  if (takes_plain_keys(rows_)) return Bytes(cursor);
   const encoding::PageCursors cursors(name_, index, Ranges::is_backward(range));
   const std::optional<Bytes> key = cursors.key_of(cursor);
-  // A cursor that is a plain key comes from a command, an earlier release or a table with text keys. It is accepted if
-  // it has the type of the keys.
-  if (key && (*key != cursor || !is_recorded() || is_key_of(known().stored, index, cursor))) return *key;
+  if (key && (*key != cursor || !is_recorded())) return *key;
+  if (is_recorded()) {
+    if (auto moved = FormerTable(*this).key_of(cursor, known().stored, index, Ranges::is_backward(range)))
+      return *moved;
+    // A plain key comes from an earlier release or a table with text keys. It must have the type of the keys.
+    if (key && is_key_of(known().stored, index, cursor)) return *key;
+  }
   throw Rejected(Errc::invalid_argument, cursors.refusal());
 }
 

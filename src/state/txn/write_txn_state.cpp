@@ -321,7 +321,9 @@ unsigned WriteTxnState::refuse(const Error& why) {
 }
 
 unsigned WriteTxnState::open_table(std::string_view name, TableKind kind) {
-  bool is_guarded = catalog_->schema != nullptr && catalog_->schema->owner_of(name) != nullptr;
+  const state::StoredSchema* const schema = catalog_->schema.get();
+  bool is_guarded = schema != nullptr && (schema->owner_of(name) != nullptr ||
+                                          (schema->moved_to(name) != nullptr && program_.voters->are_all_upgraded()));
   if (!caller_.empty() && !permit(Permission::Kind::write, name)) {
     if (!permit(Permission::Kind::read, name)) return refuse(permit(Permission::Kind::write, name).error());
     is_guarded = true;
@@ -433,6 +435,8 @@ Result<void> WriteTxnState::check(unsigned handle, std::string_view key) {
   if ((handle & guarded_bit) != 0) {
     const std::string_view name = name_of(unguarded(handle));
     if (auto allowed = permit(Permission::Kind::write, name); !allowed) return set_misuse(allowed.error()), allowed;
+    if (const std::string* const moved = catalog_->schema->moved_to(name))
+      return misused(Errc::invalid_argument, state::moved_text(name, *moved));
     return misused(
         Errc::invalid_argument,
         fmt::format("table {} belongs to the stored schema, so only a command that uses the declaration of {} "

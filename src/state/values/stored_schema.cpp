@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "base/codec.hpp"
 #include "base/declarations.hpp"
 #include "flotilla/encoding.hpp"
@@ -117,6 +119,22 @@ const std::string* StoredSchema::owner_of(std::string_view name) const {
   return at == owners_.end() ? nullptr : &at->second;
 }
 
+const std::string* StoredSchema::moved_to(std::string_view name) const {
+  const auto at = new_names_.find(name);
+  return at == new_names_.end() ? nullptr : &at->second;
+}
+
+const std::string* StoredSchema::moved_from(std::string_view name) const {
+  const auto at = std::ranges::find_if(new_names_, [name](const auto& names) { return names.second == name; });
+  return at == new_names_.end() ? nullptr : &at->first;
+}
+
+bool StoredSchema::is_being_filled(std::string_view name) const {
+  return std::ranges::any_of(tables_, [name](const auto& table) {
+    return table.second->stored.is_moving() && table.second->stored.step->name == name;
+  });
+}
+
 std::span<const StoredSchema::Referrer> StoredSchema::referrers(std::string_view target) const {
   const auto at = referrers_.find(target);
   return at == referrers_.end() ? std::span<const Referrer>() : at->second;
@@ -141,6 +159,8 @@ void StoredSchema::set(const std::string& name, StoredTable table) {
   for (std::size_t at = 0; at < known->stored.indexes.size(); ++at) {
     if (known->stored.indexes[at].is_log_structured) run_tables_.insert(known->index_tables[at]);
   }
+  new_names_.erase(name);
+  if (known->stored.is_moved()) new_names_.emplace(name, known->stored.format.layout);
   std::erase_if(owners_, [&](const auto& owned) { return owned.second == name; });
   if (known->stored.is_guarded()) owners_.emplace(name, name);
   for (const std::string& index : known->index_tables) owners_.emplace(index, name);
@@ -179,6 +199,12 @@ bool has_moved(const StoredSchema* schema, std::string_view from, std::string_vi
   if (target == nullptr || !target->stored.is_guarded()) return false;
   const KnownTable* const origin = schema->find(from);
   return origin == nullptr || !origin->stored.is_moving();
+}
+
+std::string moved_text(std::string_view from, std::string_view to) {
+  return fmt::format(R"(the table {0} was renamed to {1}. To use the old name for another table, declare that, or )"
+                     R"(register model::dropped("{0}") and migrate)",
+                     from, to);
 }
 
 std::pair<Bytes, Bytes> index_entry(bool is_unique, Bytes index_key, std::string_view row_key) {

@@ -131,6 +131,11 @@ struct StoredTable {
   /// Whether a command that needs this index or layout may run.
   bool offers(std::string_view name) const;
   bool is_moving() const { return phase == Phase::recorded && step && step->kind == StepKind::move; }
+  /// The row that stays under the old name of a table. `old_key_type` is empty unless the move has converted the keys.
+  static StoredTable moved(std::string to, std::string old_key_type) {
+    return {.phase = Phase::dropped, .key_type = std::move(old_key_type), .format = {std::move(to), {}}};
+  }
+  bool is_moved() const { return phase == Phase::dropped && !format.layout.empty(); }
   /// Takes an index or a total out of use. Its pairs stay until a step removes them. Returns whether it was in use.
   bool retire(std::string_view name);
   bool equals_except_step(const StoredTable& other) const;
@@ -214,6 +219,12 @@ class StoredSchema {
   /// Returns the table whose declaration alone may write to `name`, which is that table or one of its indexes or
   /// totals. Returns nullptr if there is none.
   const std::string* owner_of(std::string_view name) const;
+  /// Returns the new name of a table that has moved, or nullptr.
+  const std::string* moved_to(std::string_view name) const;
+  /// Returns the old name of such a table, or nullptr.
+  const std::string* moved_from(std::string_view name) const;
+  /// Whether a move is copying rows to this table.
+  bool is_being_filled(std::string_view name) const;
   /// Whether this is the table of a log-structured index.
   bool has_runs(std::string_view name) const { return run_tables_.contains(name); }
   /// A reference, with the table that has it.
@@ -234,12 +245,16 @@ class StoredSchema {
   Tables tables_;
   std::shared_ptr<const SchemaNotes> notes_ = std::make_shared<const SchemaNotes>();
   std::map<std::string, std::string, std::less<>> owners_;
+  std::map<std::string, std::string, std::less<>> new_names_;
   std::set<std::string, std::less<>> run_tables_;
   std::map<std::string, std::vector<Referrer>, std::less<>> referrers_;
 };
 
 /// Whether the rows of a table with model::was() are in the new table. `schema` may be nullptr.
 bool has_moved(const StoredSchema* schema, std::string_view from, std::string_view to);
+
+/// Returns the message that refuses the old name of a table.
+std::string moved_text(std::string_view from, std::string_view to);
 
 /// Returns the pair that a row has in an index, given its index key (FORMAT.md#rows-and-indexes).
 std::pair<Bytes, Bytes> index_entry(bool is_unique, Bytes index_key, std::string_view row_key);
