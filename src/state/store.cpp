@@ -24,6 +24,7 @@
 #include "state/copies/compact_copy.hpp"
 #include "state/lmdb/lmdb.hpp"
 #include "state/lmdb/writes.hpp"
+#include "state/migration/findings.hpp"
 #include "state/migration/plan.hpp"
 #include "state/migration/steps.hpp"
 #include "state/rows/checksums.hpp"
@@ -626,8 +627,9 @@ std::vector<OldVersion> Store::old_versions(Index first_index) const {
 }
 
 std::vector<Status::Step> Store::steps() const {
-  return plan_steps(declarations(), *parts_->databases.get()->catalog(),
-                    parts_->program.others(nodes()).have_same_meanings);
+  const OwnProgram::Others others = parts_->program.others(nodes());
+  return plan_steps(declarations(), *parts_->databases.get()->catalog(), others.have_same_meanings,
+                    others.are_upgraded);
 }
 
 std::optional<std::string> Store::unmet_need(std::string_view command, unsigned version) const {
@@ -643,6 +645,17 @@ std::optional<Result<StepCall>> Store::complete_step(std::string_view command,
   const OwnProgram::Others others = parts_->program.others(nodes());
   return complete_step_call(parts_->commands, *parts_->databases.get()->catalog(), args, others.have_notes,
                             others.are_upgraded);
+}
+
+std::optional<StepCall> Store::unlogged_findings() const {
+  const auto stored = schema();
+  if (!stored || fenced() || damage()) return std::nullopt;
+  const OwnProgram::Others others = parts_->program.others(nodes());
+  if (!others.are_upgraded) return std::nullopt;
+  // While the programs differ, an index may be wrong for this one only.
+  LoggedFindings found = others.have_same_meanings ? unlogged_differences(declarations(), *stored) : LoggedFindings();
+  found.truncations = parts_->machine.deferred_work().truncations.missing_from(stored->findings().truncations);
+  return found == LoggedFindings() ? std::nullopt : std::optional(findings_call(found));
 }
 
 std::shared_ptr<const StoredSchema> Store::schema() const {

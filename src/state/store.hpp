@@ -267,6 +267,8 @@ class Store {
   std::optional<std::string> unmet_need(std::string_view command, unsigned version) const;
   /// If a call begins a step, returns the call for its entry; see complete_step_call().
   std::optional<Result<StepCall>> complete_step(std::string_view command, std::span<const std::string_view> args) const;
+  /// Returns the call that logs what only this member has found so far, if there is something and all members know it.
+  std::optional<StepCall> unlogged_findings() const;
   /// The stored schema as of the last commit; nullptr if there is none.
   std::shared_ptr<const StoredSchema> schema() const;
   const detail::Declarations& declarations() const;

@@ -99,6 +99,7 @@ class OpenTable {
  private:
   friend class state::RuleEnforcer;
   const state::KnownTable& known() const;
+  bool is_found_wrong(bool is_rule, std::string_view name) const;
   void lacks_entry(std::size_t index, std::string_view key) const;
 
   Table rows_;

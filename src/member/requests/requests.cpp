@@ -4,6 +4,7 @@
 
 #include "member/leader/membership.hpp"
 #include "services/administration.hpp"
+#include "state/migration/steps.hpp"
 
 namespace flotilla::member {
 
@@ -89,6 +90,7 @@ void Requests::tick(const std::string& why_no_leader, const std::optional<Error>
   reads_.tick(now, leader_known, obstacle, unconfirmed);
   local_reads_.tick(now, leader_known);
   changes_.tick(now, leader_known);
+  log_findings();
 }
 
 void Requests::register_session() {
@@ -97,6 +99,24 @@ void Requests::register_session() {
                                       parts_.store.command_labels(), parts_.store.command_shapes()};
   proposals_.add(
       {.sequence = 0, .type = raft::EntryType::session, .payload = SharedBytes(state::encode_session(session))});
+  log_findings();  // before any command of this member can use what its start has found to be wrong
+}
+
+void Requests::log_findings() {
+  constexpr Duration patience = std::chrono::seconds(5);
+  if (ended_ || now() < next_findings_) return;
+  const std::optional<state::StepCall> call = parts_.store.unlogged_findings();
+  if (!call) return;
+  // The result does not matter, because whatever has not reached the schema by then is sent again.
+  next_findings_ = now() + patience;
+  const std::vector<std::string_view> args(call->args.begin(), call->args.end());
+  Done ignored(Completion([](const Result<Bytes>&) {}));
+  const auto ticket = parts_.calls.begin(state::encoded_command_bytes(call->command, args, {}, {}), ignored);
+  if (!ticket) return;
+  proposals_.add({.sequence = ticket->id.sequence,
+                  .payload = state::encode_command(ticket->id, ticket->acknowledged_below, call->command, args),
+                  .begun = now(),
+                  .deadline = next_findings_});
 }
 
 void Requests::refused(const std::vector<services::Refusal>& refusals) {

@@ -89,6 +89,8 @@ class Requests {
     return context_.peers.forwarding ? context_.peers.forwarding->trouble() : std::nullopt;
   }
   void take();
+  /// Tells the other members through the log what this one has found to be wrong with the data.
+  void log_findings();
   void end_all(const Error& why);
   Index released() const { return std::min(parts_.store.votes().released(), parts_.store.applied_index()); }
   void add(Reads::Barrier barrier);
@@ -104,6 +106,7 @@ class Requests {
   Changes changes_;
   Leader dispatched_to_;  ///< the leader to which the pending calls were last sent
   Histogram queue_;
+  Duration next_findings_{};
   Error why_ended_{Errc::shutting_down, "the database was closed"};
   bool ended_ = false;
 };

@@ -264,7 +264,7 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
       int code = parts_.requests.prolong(rows(), payload.request, time_of(entry));
       if (code != 0) return fail(lmdb::error_of(code, "remember a request for longer"));
       std::string caveat;
-      code = (*before)->result ? find_caveat(rows(), payload.request.id, caveat) : 0;
+      code = (*before)->result ? find_caveat(rows(), state_.catalog().schema.get(), payload.request.id, caveat) : 0;
       if (code != 0) return fail(lmdb::error_of(code, "read a request"));
       finish(entry, std::move(**before));
       add_caveat(outcomes_.back(), caveat);
@@ -316,6 +316,11 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
     if (auto kept = keep_failed_timer(entry, ending->result.error()); !kept) return fail(kept.error());
   }
   const std::string& caveat = state_.findings().caveat;
+  if (const auto& schema = state_.catalog().schema; ending->result && !caveat.empty() && schema) {
+    const std::string& name = state_.findings().cut_table;
+    if (const KnownTable* const table = schema->find(name))
+      parts_.deferred_work.truncations.add(entry.index.value, {name, table->stored.format.layout, caveat});
+  }
   if (is_named(payload) &&
       (ending->result || !leaves_request_open(payload, ending->result.error(), parts_.voter_shapes.programs()))) {
     int code =

@@ -27,7 +27,7 @@ class OwnProgram {
   /// What the other members have recorded about their programs.
   struct Others {
     bool have_notes = true;          ///< none of them runs release 1.1 or an earlier one
-    bool are_upgraded = true;        ///< none of them runs release 1.2 or an earlier one
+    bool are_upgraded = true;        ///< all of them run release 1.3 or a later one
     bool have_same_meanings = true;  ///< all of them have the meanings of this member's program
   };
 

@@ -118,7 +118,7 @@ bool check_truncation(detail::WriteTxnState& command, std::string_view table, co
       ", and was cut off as an older voter cuts it. Finish the upgrade, migrate, and correct the row with `flotilla "
       "put`";
   log_line(*command.program().log_sink, LogLevel::warning, "{}", truncation);
-  command.set_caveat(std::move(truncation));
+  command.set_caveat(std::move(truncation), table);
   return true;
 }
 

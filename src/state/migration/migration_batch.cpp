@@ -186,7 +186,9 @@ class MigrationBatch {
     for (const std::string& index : work.indexes) {
       if (!table_.offers(index)) notes.retired.insert(index_table(name_, index));
       const KnownTable& known = *running_schema()->find(name_);
-      if (is_compared && table_.offers(index)) known.doubt_about(*known.stored.index(index)) = false;
+      if (!is_compared || !table_.offers(index)) continue;
+      known.doubt_about(*known.stored.index(index)) = false;
+      change_findings([&](LoggedFindings& all) { all.indexes.erase({name_, index}); });
     }
     const bool is_done = is_compared && remove_retired();
     if (is_done || table_.failure) notes.comparisons.erase(name_);
@@ -362,6 +364,7 @@ class MigrationBatch {
       table_for_step(txn_, name).clear();  // each single removal would search all runs
     if (!remove_pairs(name)) return false;
     store_table(name, {.phase = StoredTable::Phase::dropped});
+    change_findings([&](LoggedFindings& all) { all.indexes.erase({name_, index}); });
     table_.indexes.erase(std::ranges::find(table_.indexes, index, &StoredIndex::name));
     return true;
   }

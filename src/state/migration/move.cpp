@@ -9,6 +9,7 @@
 #include "base/declarations.hpp"
 #include "flotilla/model/origin.hpp"
 #include "state/access/consumer_rows.hpp"
+#include "state/migration/findings.hpp"
 #include "state/migration/rule_steps.hpp"
 #include "state/schema/declared.hpp"
 #include "state/schema/schema_access.hpp"
@@ -21,6 +22,7 @@ namespace {
 void discard(WriteTxn& txn, const std::string& name, StoredTable table) {
   txn.notify(detail::moves_topic, name);
   while (table.rule_list) drop_rule(txn, name, table, table.rules().back().name);
+  forget_findings(name);
   table_for_step(txn, name).clear();
   for (const StoredIndex& index : table.indexes) {
     table_for_step(txn, index_table(name, index.name)).clear();

@@ -8,6 +8,7 @@
 #include "base/declarations.hpp"
 #include "state/compatibility/retyping.hpp"
 #include "state/compatibility/semantic_check.hpp"
+#include "state/migration/findings.hpp"
 #include "state/migration/rule_steps.hpp"
 #include "state/schema/declared.hpp"
 #include "state/tables/sequence.hpp"
@@ -25,7 +26,8 @@ const StoredTable* stored_in(const Catalog& catalog, std::string_view name) {
 
 class Plan {
  public:
-  Plan(const Catalog& catalog, bool records_meanings) : catalog_(catalog), records_meanings_(records_meanings) {
+  Plan(const Catalog& catalog, bool records_meanings, bool are_upgraded)
+      : catalog_(catalog), records_meanings_(records_meanings), are_upgraded_(are_upgraded) {
     if (!catalog.schema) return;
     for (const auto& [name, known] : catalog.schema->tables()) {
       const auto& step = known->stored.step;
@@ -85,8 +87,15 @@ class Plan {
     for (std::size_t at = present + 1; at < table.formats.size(); ++at) {
       const bool is_lossy = table.formats[at].is_lossy;
       is_late = is_late || is_lossy;
-      if (is_late == wants_late)
-        add(StepKind::layout, table.name, table.formats[at].layout, is_lossy ? "it discards data" : "");
+      if (is_late != wants_late) continue;
+      std::vector<std::string> notes;
+      if (is_lossy) notes.emplace_back("it discards data");
+      if (format != nullptr && at == present + 1) {
+        const auto cut =
+            truncations_in(*catalog_.schema, awaits_move(table) ? table.was->name : table.name, format->layout);
+        notes.insert(notes.end(), cut.begin(), cut.end());
+      }
+      add(StepKind::layout, table.name, table.formats[at].layout, fmt::format("{}", fmt::join(notes, "; ")));
     }
   }
 
@@ -104,7 +113,8 @@ class Plan {
       const bool has_failed =
           stored->failure && stored->failure->kind == StepKind::recheck && stored->failure->name == rule.name;
       const bool is_wrong = has_failed || added->phase == StoredRule::Phase::spoiled ||
-                            catalog_.schema->find(table.name)->doubt_about(*added);
+                            catalog_.schema->find(table.name)->doubt_about(*added) ||
+                            (are_upgraded_ && catalog_.schema->findings().has_rule(table.name, rule.name));
       if (!rule.is_dropped && !table.is_dropped) {
         if (is_wrong) add(StepKind::recheck, table.name, rule.name);
       } else if (is_wrong || gets_new_keys(table.name) || gets_new_keys(added->target)) {
@@ -158,6 +168,7 @@ class Plan {
     if (index.phase != StoredIndex::Phase::ready)
       return !known.stored.step;  // a running step may still finish or remove it
     const auto& failure = known.stored.failure;
+    if (are_upgraded_ && catalog_.schema->findings().has_index(table, index.name)) return true;
     return known.doubt_about(index) || (failure && failure->kind == StepKind::rebuild && failure->name == index.name);
   }
   void add_record(const detail::TableDeclaration& table) {
@@ -194,15 +205,16 @@ class Plan {
 
   const Catalog& catalog_;
   const bool records_meanings_;
+  const bool are_upgraded_;
   std::vector<Status::Step> steps_;
   std::vector<const StoredRule*> dropped_early_;
 };
 
 }  // namespace
 
-std::vector<Status::Step> plan_steps(const detail::Declarations& program, const Catalog& catalog,
-                                     bool records_meanings) {
-  Plan plan(catalog, records_meanings);
+std::vector<Status::Step> plan_steps(const detail::Declarations& program, const Catalog& catalog, bool records_meanings,
+                                     bool are_upgraded) {
+  Plan plan(catalog, records_meanings, are_upgraded);
   for (const auto& [name, table] : program.tables) plan.add_retyping(*table);
   for (const auto& [name, table] : program.tables) plan.add_urgent_rules(program, *table);
   for (const auto& [name, table] : program.tables) {

@@ -38,6 +38,7 @@ void end_rule_step(WriteTxn& txn, const std::string& name, StoredTable& table) {
     return table.step.reset();
   }
   step.phase = RunningStep::Phase::complete;
+  change_findings([&](LoggedFindings& all) { all.rules.erase({name, rule.name}); });
   // A new doubt takes the place of the old one, which the readers of earlier transactions keep.
   StoredTable without = table;
   without.remove_rule(rule.name);
@@ -49,6 +50,7 @@ void drop_rule(WriteTxn& txn, const std::string& name, StoredTable& table, const
     table_for_step(txn, index_table(name, rule)).clear();
     store_table(index_table(name, rule), {.phase = StoredTable::Phase::dropped});
   }
+  change_findings([&](LoggedFindings& all) { all.rules.erase({name, rule}), all.offenders.erase(name); });
   table.remove_rule(rule);
 }
 

@@ -15,6 +15,7 @@
 #include "flotilla/encoding.hpp"
 #include "state/compatibility/semantic_check.hpp"
 #include "state/compatibility/type_check.hpp"
+#include "state/migration/findings.hpp"
 #include "state/migration/migration_batch.hpp"
 #include "state/migration/plan.hpp"
 #include "state/migration/rule_steps.hpp"
@@ -34,6 +35,7 @@ namespace {
 constexpr std::string_view begin_action = "begin";
 constexpr std::string_view batch_action = "piece";
 constexpr std::string_view retire_action = "retire";
+constexpr std::string_view findings_action = "found";
 
 /// Whether the step is building an index with sorted runs, which release 1.1 does not know.
 bool writes_runs(const std::string& name, const StoredTable& table) {
@@ -86,6 +88,10 @@ Result<Bytes> begin_step(WriteTxn& txn, const StepRequest& request, const StepDe
   }
   const std::uint64_t index = txn.index().value;
   const bool is_new = table.step && std::exchange(table.step->begun_by, index) == 0;
+  if (is_new && request.kind == StepKind::layout) {
+    for (const std::string& text : truncations_in(*running_schema(), request.table, request.previous_layout))
+      log_line(*detail::running_command.state->program().log_sink, LogLevel::warning, "{}", text);
+  }
   Throttle throttle{request.table, index, request.rows_per_second, index, txn.time().time_since_epoch().count()};
   throttle.begin();
   // Sorting pays only if the index needs more than one batch.
@@ -118,6 +124,9 @@ Result<Bytes> run_schema_command(WriteTxn& txn, const Args& args) {
 Result<Bytes> run_schema_command_1_2(WriteTxn& txn, const Args& args) {
   if (args.size() == 3 && args[0] == retire_action)
     return detail::running_command.state->retire_later(args[1], args[2]), Bytes();
+  if (LoggedFindings found;
+      args.size() == 2 && args[0] == findings_action && are_voters_upgraded() && decode_value(args[1], found))
+    return log_findings(found), Bytes();
   StepRequest request;
   StepDetails details;
   if (args.size() != 4 || args[0] != begin_action || !decode_value(args[2], request) || !decode_value(args[3], details))
@@ -231,6 +240,10 @@ StepCall retire_call(std::string_view table, std::string_view index) {
   return {schema_command_1_2, {std::string(retire_action), std::string(table), std::string(index)}};
 }
 
+StepCall findings_call(const LoggedFindings& found) {
+  return {schema_command_1_2, {std::string(findings_action), encode_value(found)}};
+}
+
 Result<StepCall> complete_step_call(const Commands& commands, const Catalog& catalog,
                                     std::span<const std::string_view> args, bool all_run_1_2, bool all_run_1_3) {
   const detail::Declarations& program = detail::Declarations::of(commands);
@@ -290,6 +303,7 @@ std::optional<std::string> step_entry_text(std::string_view command, std::span<c
                        is_default ? "the default pace" : fmt::format("{} rows per second", request.rows_per_second));
   }
   if (args.size() == 3 && args[0] == retire_action) return "stop using the index " + index_table(args[1], args[2]);
+  if (args.size() == 2 && args[0] == findings_action) return "note what a member has found to be wrong";
   Throttle throttle;
   if (args.size() != 2 || args[0] != batch_action || !decode_value(args[1], throttle)) return std::nullopt;
   return fmt::format("continue the step of {} that entry {} has begun{}", throttle.table, throttle.begun_by,

@@ -17,6 +17,7 @@
 #include "flotilla/error.hpp"
 #include "flotilla/status.hpp"
 #include "state/lmdb/catalog.hpp"
+#include "state/values/logged_findings.hpp"
 
 namespace flotilla::state {
 
@@ -30,6 +31,8 @@ StepCall step_call(const Status::Step& step, std::uint32_t rows_per_second);
 inline constexpr std::string_view table_is_busy = "busy";
 /// Returns the call that a leader appends to take an index out of use.
 StepCall retire_call(std::string_view table, std::string_view index);
+/// Returns the call with which a member logs what it has found.
+StepCall findings_call(const LoggedFindings& found);
 
 /// Returns the call that goes into the log for the arguments of a StepCall. It has everything that the step stores,
 /// because a program that replays the entry may have other names for its fields. `all_run_1_2`: no member runs release

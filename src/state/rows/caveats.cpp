@@ -4,6 +4,7 @@
 
 #include "base/codec.hpp"
 #include "state/rows/requests.hpp"
+#include "state/values/stored_schema.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -40,10 +41,15 @@ int store_caveat(const Rows& rows, Index index, std::string_view request_id, std
   return rows.put(caveat_key(index), value);
 }
 
-int find_caveat(const Rows& rows, std::string_view request_id, std::string& text) {
+int find_caveat(const Rows& rows, const StoredSchema* schema, std::string_view request_id, std::string& text) {
   std::string key;
   StoredRow row;
   int code = caveat_key_of(rows, request_id, key);
+  if (code == 0 && schema != nullptr) {
+    const Truncations& logged = schema->findings().truncations;
+    const auto at = logged.find(id_of_key(key, caveat_prefix).value_or(0));
+    if (at != logged.end()) return text = at->second.text, 0;
+  }
   if (code == 0) code = rows.get_stored(key, row);
   if (code != 0) return code == MDB_NOTFOUND ? 0 : code;
   const auto caveat = row.is_intact() ? decode_caveat(row.value()) : std::nullopt;

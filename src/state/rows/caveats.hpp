@@ -2,7 +2,8 @@
 //
 // While the voters' programs differ, a command can store a number that only the newer program knows to be cut off. The
 // row of its request must be the same on all members, because it decides the digest of a retry. So a member keeps its
-// caveat in a row of its own, which changes only what this member answers.
+// caveat in a row of its own, which changes only what this member answers. The others learn of it from the
+// LoggedFindings, once all run release 1.3.
 //
 // Thread: apply.
 #pragma once
@@ -23,7 +24,8 @@ bool is_sound_caveat(std::string_view key, std::string_view value);
 /// `index` is that of the entry that ran the request.
 int store_caveat(const Rows& rows, Index index, std::string_view request_id, std::string_view text);
 /// Leaves `text` as it is if the request has no caveat. Requires: the row of the request is intact.
-int find_caveat(const Rows& rows, std::string_view request_id, std::string& text);
+/// `schema` may be nullptr.
+int find_caveat(const Rows& rows, const StoredSchema* schema, std::string_view request_id, std::string& text);
 /// Removes at most `count` of the oldest caveats, as far as their requests are forgotten.
 int remove_caveats(const Rows& rows, std::size_t count);
 

@@ -3,6 +3,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "flotilla/encoding.hpp"
 #include "state/txn/table_access.hpp"
 
 namespace flotilla::state {
@@ -38,6 +39,15 @@ SchemaNotes stored_notes() {
 
 void store_notes(const SchemaNotes& notes) {
   if (notes != stored_notes()) store_table(std::string(notes.row_name), notes.as_row());
+}
+
+void change_findings(const std::function<void(LoggedFindings&)>& change) {
+  if (!are_voters_upgraded() || running_schema() == nullptr) return;
+  LoggedFindings findings = running_schema()->findings();
+  change(findings);
+  if (findings == running_schema()->findings()) return;
+  store_table(std::string(LoggedFindings::row_name),
+              {.phase = StoredTable::Phase::dropped, .key_type = encode_value(findings)});
 }
 
 WriteTable table_for_step(WriteTxn& txn, std::string_view name) {

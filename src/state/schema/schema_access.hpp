@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -34,5 +35,7 @@ WriteTable table_for_step(WriteTxn& txn, std::string_view name);
 void store_table(const std::string& name, StoredTable table);
 /// Stores the notes, if they have changed. Throws after a local fault.
 void store_notes(const SchemaNotes& notes);
+/// Passes a copy of the findings to `change`, and stores it if it differs. Does nothing unless are_voters_upgraded().
+void change_findings(const std::function<void(LoggedFindings&)>& change);
 
 }  // namespace flotilla::state

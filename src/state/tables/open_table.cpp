@@ -112,9 +112,17 @@ const state::KnownTable& OpenTable::known() const {
   return *known_;
 }
 
+/// Whether the log says that an index or a rule differs from its rows.
+bool OpenTable::is_found_wrong(bool is_rule, std::string_view name) const {
+  const state::LoggedFindings& findings = TableAccess::state_of(rows_).catalog().schema->findings();
+  if (!(is_rule ? findings.has_rule(name_, name) : findings.has_index(name_, name))) return false;
+  const WriteTxnState* const command = TableAccess::command_of(rows_);
+  return command == nullptr || command->program().voters->are_all_upgraded();
+}
+
 bool OpenTable::is_ready(std::string_view index) const {
   const StoredIndex* const stored = has_indexes_ ? known().stored.index(index) : nullptr;
-  if (stored == nullptr || stored->phase != StoredIndex::Phase::ready) return false;
+  if (stored == nullptr || stored->phase != StoredIndex::Phase::ready || is_found_wrong(false, index)) return false;
   // Other members may have no doubt yet, so a command must not depend on it.
   return TableAccess::command_of(rows_) != nullptr || !known_->doubt_about(*stored);
 }
@@ -215,6 +223,11 @@ bool OpenTable::write(std::string_view key, std::optional<std::string_view> row,
     const StoredIndex& index = stored.indexes[at];
     const std::size_t bytes = index_key.size() + (index.is_unique ? 0 : key.size());
     if (bytes > key_bytes_max) throw state::long_entry_error(name_, index.name, text_of(key), bytes);
+    // A wrong index cannot tell whether the key is free. Once a step repairs it, that step finds the duplicates.
+    if (index.is_unique && is_found_wrong(false, index.name) && !stored.step)
+      throw_not_ready(rows_, name_, index.name,
+                      fmt::format("the unique index {}.{} differs from its rows. DB::migrate() builds it again", name_,
+                                  index.name));
     if (index.is_unique && claims == nullptr) require_free(*this, stored, at, index_at(at), {index_key, key});
   }
   const bool existed = write_row();

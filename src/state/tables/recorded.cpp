@@ -29,10 +29,12 @@ std::vector<std::string> flotilla::detail::SchemaRows::of(const ReadTxn& txn, st
     // rely on them.
     state::StoredTable shown = with_meanings(known->stored, name, schema->notes(), declared);
     for (std::size_t at = 0; at < shown.indexes.size(); ++at) {
-      if (*known->doubts[at]) shown.indexes[at].phase = state::StoredIndex::Phase::building;
+      if (*known->doubts[at] || schema->findings().has_index(name, shown.indexes[at].name))
+        shown.indexes[at].phase = state::StoredIndex::Phase::building;
     }
     for (state::StoredRule rule : known->stored.rules()) {
-      if (!known->doubt_about(*known->stored.rule(rule.name))) continue;
+      if (!known->doubt_about(*known->stored.rule(rule.name)) && !schema->findings().has_rule(name, rule.name))
+        continue;
       rule.phase = state::StoredRule::Phase::spoiled;
       shown.set_rule(std::move(rule));
     }

@@ -10,7 +10,7 @@ namespace flotilla::detail {
 
 bool OpenTable::has_rule(std::string_view name) const {
   const state::StoredRule* const rule = is_recorded() ? known().stored.rule(name) : nullptr;
-  if (rule == nullptr || rule->phase != state::StoredRule::Phase::ready) return false;
+  if (rule == nullptr || rule->phase != state::StoredRule::Phase::ready || is_found_wrong(true, name)) return false;
   // Other members may have no doubt yet, so a command must not depend on it.
   const WriteTxnState* const command = TableAccess::command_of(rows_);
   if (command == nullptr) return !known_->doubt_about(*rule);

@@ -84,6 +84,7 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
     bool is_early = false;
     std::string refusal;
     std::string caveat;
+    std::string cut_table;  ///< the table of the caveat
     state::TableParts spoiled;
     std::shared_ptr<state::DeferredReferences> references;
   };
@@ -95,7 +96,10 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   /// `why` continues a sentence about the entry.
   [[noreturn]] void refuse_entry(std::string why);
   /// If the command succeeds, a caller on this member gets already_applied with this text instead of its result.
-  void set_caveat(std::string text) { findings_.caveat = std::move(text); }
+  void set_caveat(std::string text, std::string_view table = {}) {
+    findings_.caveat = std::move(text);
+    findings_.cut_table = table;
+  }
   /// Takes an index out of use if the command succeeds. Until its end, its open tables refer to the present schema.
   void retire_later(std::string_view table, std::string_view index) { findings_.spoiled.emplace(table, index); }
   /// To be called after a command that has succeeded.

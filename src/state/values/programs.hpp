@@ -18,9 +18,6 @@
 
 namespace flotilla::state {
 
-/// Pairs of the name of a table and the name of one of its indexes, layouts or rules.
-using TableParts = std::set<std::pair<std::string, std::string>>;
-
 /// Begins the name of a lossy layout that stands for the new types of an empty table (compatibility/retyping.hpp). No declared
 /// layout has a zero byte in its name.
 inline constexpr std::string_view retyping_prefix("new\0types ", 10);

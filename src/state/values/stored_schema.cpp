@@ -154,6 +154,8 @@ void StoredSchema::set(const std::string& name, StoredTable table) {
   }
   if (SchemaNotes notes; name == SchemaNotes::row_name && decode_value(known->stored.key_type, notes))
     notes_ = std::make_shared<const SchemaNotes>(std::move(notes));
+  if (LoggedFindings found; name == LoggedFindings::row_name && decode_value(known->stored.key_type, found))
+    findings_ = std::make_shared<const LoggedFindings>(std::move(found));
   for (std::size_t at = 0; before != nullptr && at < before->stored.indexes.size(); ++at)
     run_tables_.erase(before->index_tables[at]);
   for (std::size_t at = 0; at < known->stored.indexes.size(); ++at) {

@@ -17,6 +17,7 @@
 #include "flotilla/detail/declaration.hpp"
 #include "flotilla/status.hpp"
 #include "flotilla/types.hpp"
+#include "state/values/logged_findings.hpp"
 
 namespace flotilla::state {
 
@@ -199,7 +200,8 @@ struct KnownTable {
 
   const StoredTable stored;
   std::vector<std::string> index_tables;  ///< in the order of the indexes
-  /// In the same order: whether this member has seen the index differ from its rows. Thread: any.
+  /// In the same order: whether this member has seen the index differ from its rows. That keeps it from readers at
+  /// once, and from commands as soon as it is among the LoggedFindings. Thread: any.
   std::vector<std::shared_ptr<std::atomic<bool>>> doubts;
   // The same for the rules, of which only totals have such a table:
   std::vector<std::string> rule_tables;
@@ -236,6 +238,7 @@ class StoredSchema {
   std::span<const Referrer> referrers(std::string_view target) const;
   void set(const std::string& name, StoredTable table);
   const SchemaNotes& notes() const noexcept { return *notes_; }
+  const LoggedFindings& findings() const noexcept { return *findings_; }
   /// Whether the schema has a step, a rule or sorted runs that release 1.1 would get wrong.
   bool needs_release_1_2() const;
   /// Returns a hash that differs after each change of the schema that can give a query another result.
@@ -244,6 +247,7 @@ class StoredSchema {
  private:
   Tables tables_;
   std::shared_ptr<const SchemaNotes> notes_ = std::make_shared<const SchemaNotes>();
+  std::shared_ptr<const LoggedFindings> findings_ = std::make_shared<const LoggedFindings>();
   std::map<std::string, std::string, std::less<>> owners_;
   std::map<std::string, std::string, std::less<>> new_names_;
   std::set<std::string, std::less<>> run_tables_;
