@@ -126,7 +126,8 @@ Problem incompatibility_of_rule(const detail::TableDeclaration& table, const Sto
         table.name, stored.name);
   }
   if (own->kind != stored.kind || own->cascades != stored.cascades || own->sums.size() != stored.sums ||
-      own->key_type.empty() != stored.key_type.empty() || (own->place != stored.place && !own->is_dropped))
+      own->key_type.empty() != stored.key_type.empty() ||
+      (own->place != stored.place && !own->is_dropped && !stored.is_unproven()))
     return fmt::format("the rule {}.{} is of another kind in this program. {}", table.name, stored.name, rule_advice);
   return Comparison{fmt::format("the keys of the rule {}.{}", table.name, stored.name), true}.texts(
       stored.key_type, own->key_type, rule_advice);

@@ -163,8 +163,37 @@ class MigrationBatch {
   }
 
   void apply_rule() {
-    const bool is_done = scan([&](std::string_view key, std::string_view row) { apply_rules_to(key, row); });
+    const bool counts = are_voters_upgraded() && table_.rule(step_.name)->kind != RuleKind::total;
+    const bool is_done = counts ? count_offenders()
+                                : scan([&](std::string_view key, std::string_view row) { apply_rules_to(key, row); });
     if (is_done || table_.failure) end_rule_step(txn_, name_, table_);
+  }
+
+  /// Applies a check or a reference to the next rows. The step fails only after the last row, with the number of those
+  /// that break the rule. Returns whether it has reached the end of the table.
+  bool count_offenders() {
+    const auto& earlier = running_schema()->findings().offenders;
+    Offenders offenders = step_.next.empty() || !earlier.contains(name_) ? Offenders() : earlier.at(name_);
+    const bool is_done = scan([&](std::string_view key, std::string_view row) {
+      call_user_function(key, "cannot be checked", [&] {
+        auto broken = apply_rules(txn_, name_, table_, key, row);
+        if (broken && offenders.count++ == 0) offenders.first = std::move(*broken);
+      });
+    });
+    if (StoredRule rule = *table_.rule(step_.name); offenders.count > 0 && rule.phase == StoredRule::Phase::building) {
+      rule.phase = StoredRule::Phase::spoiled;
+      table_.set_rule(std::move(rule));
+    }
+    if (is_done && offenders.count > 0) {
+      note_failure(offenders.count == 1
+                       ? offenders.first + ". No other row breaks that rule"
+                       : fmt::format("{}. In all, {} rows break that rule", offenders.first, offenders.count));
+    }
+    change_findings([&](LoggedFindings& all) {
+      all.offenders.erase(name_);
+      if (offenders.count > 0 && !table_.failure) all.offenders.emplace(name_, offenders);
+    });
+    return is_done;
   }
 
   /// Ends a batch of a layout or a rebuild. `is_done`: the step has no work left.

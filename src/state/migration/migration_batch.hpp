@@ -13,7 +13,7 @@
 //   total             updates the total              leaves the total alone      a new total is removed
 //   move              goes to both tables            goes to the old table       the copy is removed
 //   layout            uses the new layout            uses the new layout         both layouts stay readable
-//   check, reference  is checked                     is checked                  a new rule is removed
+//   check, reference  is checked                     is checked                  it still judges new writes
 //   record            uses the declaration           uses the declaration        the table is unrecorded again
 //
 // A step begins in the phase `working`. After its last row it is `complete` for one more entry, and then ends. A step

@@ -48,6 +48,7 @@ void end_move(WriteTxn& txn, const std::string& name, StoredTable& table) {
   RunningStep step = table.step.value();
   FLOTILLA_ASSERT(step.kind == StepKind::move);
   if (table.failure) {
+    drop_references(txn, step.name, name, table);
     discard(txn, step.name, stored_table(step.name));
     store_table(step.name, {.phase = StoredTable::Phase::dropped});
     return table.step.reset();
@@ -57,6 +58,7 @@ void end_move(WriteTxn& txn, const std::string& name, StoredTable& table) {
     sequences.put(own_sequence(step.name), Bytes(*last));
     sequences.remove(own_sequence(name));
   }
+  if (converts_keys(running_program(), name)) drop_references(txn, name, name, table);
   hand_over_rules(name, table, step.name);
   discard(txn, name, table);
   step.phase = RunningStep::Phase::complete;

@@ -100,12 +100,8 @@ class Plan {
   }
 
   /// Adds the steps that come before all other new ones. They check or drop the rules that are known to be wrong, and
-  /// drop those that would prevent a move to new keys.
+  /// drop those that would prevent a move to new keys. A reference with successors stays until they take over.
   void add_urgent_rules(const detail::Declarations& program, const detail::TableDeclaration& table) {
-    const auto gets_new_keys = [&](std::string_view name) {
-      const detail::TableDeclaration* const origin = find_table(program, name);
-      return origin != nullptr && !origin->moves_to.empty() && find_table(program, origin->moves_to)->was->new_key;
-    };
     const StoredTable* const stored = awaits_move(table) ? nullptr : recorded(table);
     for (const auto& rule : table.rules) {
       const StoredRule* const added = stored == nullptr ? nullptr : stored->rule(rule.name);
@@ -115,9 +111,10 @@ class Plan {
       const bool is_wrong = has_failed || added->phase == StoredRule::Phase::spoiled ||
                             catalog_.schema->find(table.name)->doubt_about(*added) ||
                             (are_upgraded_ && catalog_.schema->findings().has_rule(table.name, rule.name));
+      const bool is_in_way = converts_keys(program, table.name) || converts_keys(program, added->target);
       if (!rule.is_dropped && !table.is_dropped) {
-        if (is_wrong) add(StepKind::recheck, table.name, rule.name);
-      } else if (is_wrong || gets_new_keys(table.name) || gets_new_keys(added->target)) {
+        if (is_wrong && !added->is_unproven()) add(StepKind::recheck, table.name, rule.name);
+      } else if (is_wrong || (is_in_way && (!are_upgraded_ || successors_of(program, table.name, *added).empty()))) {
         add(StepKind::drop_rule, table.name, rule.name);
         dropped_early_.push_back(added);
       }
@@ -133,7 +130,7 @@ class Plan {
       const StoredRule* const added = stored == nullptr ? nullptr : stored->rule(rule.name);
       const bool is_to_be_dropped = table.is_dropped ? rule.kind == RuleKind::reference : rule.is_dropped;
       const bool is_due = kind == StepKind::rule
-                              ? added == nullptr && !rule.is_dropped && !table.is_dropped
+                              ? (added == nullptr || added->is_unproven()) && !rule.is_dropped && !table.is_dropped
                               : added != nullptr && is_to_be_dropped && std::ranges::count(dropped_early_, added) == 0;
       if (is_due) add(kind, table.name, rule.name);
     }
@@ -217,10 +214,17 @@ std::vector<Status::Step> plan_steps(const detail::Declarations& program, const 
   Plan plan(catalog, records_meanings, are_upgraded);
   for (const auto& [name, table] : program.tables) plan.add_retyping(*table);
   for (const auto& [name, table] : program.tables) plan.add_urgent_rules(program, *table);
-  for (const auto& [name, table] : program.tables) {
-    if (table->is_dropped || !table->moves_to.empty()) continue;
-    if (table->was) plan.add_origin(*find_table(program, table->was->name));
-    plan.add_changes(*table);
+  // The targets of replaced references move last, because cascades wait from then until the successors are proven.
+  const auto is_late = [&](const detail::TableDeclaration& table) {
+    return are_upgraded && table.was && table.was->new_key && catalog.schema &&
+           !catalog.schema->referrers(table.was->name).empty();
+  };
+  for (const bool wants_late : {false, true}) {
+    for (const auto& [name, table] : program.tables) {
+      if (table->is_dropped || !table->moves_to.empty() || is_late(*table) != wants_late) continue;
+      if (table->was) plan.add_origin(*find_table(program, table->was->name));
+      plan.add_changes(*table);
+    }
   }
   if (!program.tables.empty()) plan.add_sequences(program);
   for (const StepKind kind : {StepKind::rule, StepKind::drop_rule}) {
@@ -244,7 +248,7 @@ std::optional<std::string> first_unmet(const std::vector<detail::Needs>& needs, 
         // A total that is built again still counts, or the cluster would go back to an older version of the command.
         const bool is_being_added = rule != nullptr && rule->phase == StoredRule::Phase::building && stored->step &&
                                     stored->step->kind == StepKind::rule;
-        if (rule == nullptr || is_being_added) return index_table(table, step);
+        if (rule == nullptr || is_being_added || rule->is_unproven()) return index_table(table, step);
         continue;
       }
       if (step == one.was && !has_final_name) return one.table;

@@ -15,7 +15,7 @@ std::optional<std::string> apply_rules(WriteTxn& txn, const std::string& name, c
   const RunningStep& step = table.step.value();
   for (const StoredRule& rule : table.rules()) {
     const bool is_total = rule.kind == RuleKind::total;
-    if (step.kind == StepKind::layout ? is_total : rule.name != step.name) continue;
+    if (step.kind == StepKind::layout ? is_total || rule.is_unproven() : rule.name != step.name) continue;
     const std::vector<Bytes> rule_keys =
         rule_keys_of(*find_rule(*find_table(running_program(), name), rule.name), key, row);
     const auto has_target = [&](std::string_view rule_key) { return txn.table(rule.target).contains(rule_key); };
@@ -34,7 +34,8 @@ void end_rule_step(WriteTxn& txn, const std::string& name, StoredTable& table) {
     rule.phase = table.failure ? StoredRule::Phase::spoiled : StoredRule::Phase::ready;
   table.set_rule(rule);
   if (table.failure) {
-    if (step.kind == StepKind::rule) drop_rule(txn, name, table, rule.name);
+    if (step.kind == StepKind::rule && !(rule.is_unproven() && are_voters_upgraded()))
+      drop_rule(txn, name, table, rule.name);
     return table.step.reset();
   }
   step.phase = RunningStep::Phase::complete;
@@ -54,6 +55,45 @@ void drop_rule(WriteTxn& txn, const std::string& name, StoredTable& table, const
   table.remove_rule(rule);
 }
 
+Successors successors_of(const detail::Declarations& program, const std::string& table, const StoredRule& rule) {
+  const detail::TableDeclaration *const declared = find_table(program, table), *const target =
+                                                                                   find_table(program, rule.target);
+  const detail::RuleDeclaration* const own = declared == nullptr ? nullptr : find_rule(*declared, rule.name);
+  Successors successors;
+  if (own == nullptr || !own->is_dropped || declared->is_dropped || target == nullptr) return successors;
+  for (const detail::RuleDeclaration& other : declared->rules) {
+    if (other.is_dropped || other.target != (target->moves_to.empty() ? target->name : target->moves_to)) continue;
+    StoredRule& successor = successors.emplace_back(table, stored_form(other)).second;
+    successor.phase = StoredRule::Phase::spoiled;
+    // Its own rows may still have their old keys, in which it cannot search.
+    if (converts_keys(program, table)) successor.place = detail::ReferencePlace::anywhere;
+  }
+  return successors;
+}
+
+void add_successors(const Successors& successors, const std::string& name, StoredTable& table) {
+  for (const auto& [referrer, rule] : successors) {
+    StoredTable other = stored_table(referrer);
+    StoredTable& changed = referrer == name ? table : other;
+    if (changed.phase != StoredTable::Phase::recorded || changed.rule(rule.name) != nullptr) continue;
+    changed.set_rule(rule);
+    if (referrer != name) store_table(referrer, std::move(other));
+  }
+}
+
+void drop_references(WriteTxn& txn, const std::string& target, const std::string& name, StoredTable& table) {
+  TableParts references;
+  for (const auto& [referrer, rule] : running_schema()->referrers(target)) references.emplace(referrer, rule->name);
+  for (const StoredRule& rule : table.rules()) {
+    if (rule.target == target) references.emplace(name, rule.name);
+  }
+  for (const auto& [referrer, rule] : references) {
+    StoredTable other = stored_table(referrer);
+    drop_rule(txn, referrer, referrer == name ? table : other, rule);
+    if (referrer != name) store_table(referrer, std::move(other));
+  }
+}
+
 void hand_over_rules(const std::string& name, const StoredTable& table, const std::string& copy) {
   std::set<std::string> changed;
   for (const StoredSchema::Referrer& referrer : running_schema()->referrers(name)) changed.insert(referrer.table);
@@ -64,6 +104,10 @@ void hand_over_rules(const std::string& name, const StoredTable& table, const st
     if (other == copy) stored.rule_list = table.rule_list;
     for (StoredRule& rule : stored.rule_list.value()) {
       if (rule.target == name) rule.target = copy;
+      // The new keys of the copy no longer begin with those to which a dropped reference leads.
+      const bool has_other_keys = other == copy && converts_keys(running_program(), name);
+      if (has_other_keys && find_rule(*find_table(running_program(), copy), rule.name)->place != rule.place)
+        rule.place = detail::ReferencePlace::anywhere;
     }
     store_table(other, std::move(stored));
   }

@@ -167,7 +167,7 @@ class StepSetup {
     if (table_.previous) return false;
     if (auto followed = check_consumers(txn_, request_.table, request_.name); !followed) return fail(followed.error());
     const detail::TableDeclaration* const declared = find_table(running_program(), request_.name);
-    if (declared != nullptr && declared->was && declared->was->new_key) {
+    if (declared != nullptr && declared->was && declared->was->new_key && !details_->successors) {
       if (auto unused = check_referrers({}); !unused) return fail(unused.error());
     }
     StoredTable copy = table_;
@@ -186,6 +186,7 @@ class StepSetup {
     }
     note_meanings(request_.name, copy);
     store_table(request_.name, std::move(copy));
+    add_successors(details_->successors.value_or(Successors()), request_.table, table_);
     return start(size_of(request_.table));
   }
   Result<bool> index() {
@@ -209,12 +210,14 @@ class StepSetup {
   }
   Result<bool> change_rule() {
     const StoredRule* const stored = table_.rule(request_.name);
-    if ((stored == nullptr) != (request_.kind == StepKind::rule)) return false;
+    const bool is_new = stored == nullptr || stored->is_unproven();
+    if (request_.kind == StepKind::drop_rule ? stored == nullptr : is_new != (request_.kind == StepKind::rule))
+      return false;
     if (request_.kind == StepKind::drop_rule) {
       drop_rule(txn_, request_.table, table_, request_.name);
       return table_.step.reset(), true;
     }
-    StoredRule rule = stored == nullptr ? details_->rule.value() : *stored;
+    StoredRule rule = is_new ? details_->rule.value() : *stored;
     if (rule.kind == RuleKind::reference) {
       const StoredTable target = stored_table(rule.target);
       const bool is_unsettled = is_being_filled(rule.target) || (target.step && target.step->kind == StepKind::record);

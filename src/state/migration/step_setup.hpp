@@ -9,6 +9,7 @@
 
 #include "flotilla/txn.hpp"
 #include "state/compatibility/retyping.hpp"
+#include "state/migration/rule_steps.hpp"
 #include "state/values/stored_schema.hpp"
 
 namespace flotilla::state {
@@ -39,6 +40,8 @@ struct StepDetails {
   bool is_log_structured = false;
   std::optional<StoredRule> rule = {};
   std::optional<Retyping> retyping = {};  ///< only if all members run release 1.3 or a later one
+  /// Of the references to a table that moves to other keys. Release 1.2 cannot decode this.
+  std::optional<Successors> successors = {};
 };
 
 /// Puts the step into `table`, which the caller then stores. Returns false if the step is not needed, or not yet

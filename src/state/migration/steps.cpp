@@ -129,7 +129,8 @@ Result<Bytes> run_schema_command_1_2(WriteTxn& txn, const Args& args) {
     return log_findings(found), Bytes();
   StepRequest request;
   StepDetails details;
-  if (args.size() != 4 || args[0] != begin_action || !decode_value(args[2], request) || !decode_value(args[3], details))
+  if (args.size() != 4 || args[0] != begin_action || !decode_value(args[2], request) ||
+      !decode_value(args[3], details) || (details.successors && !are_voters_upgraded()))
     return fail(Errc::invalid_argument, "these are not the arguments of a step");
   if (!is_about_sequences(request)) return begin_step(txn, request, &details);
   SchemaNotes notes = stored_notes();
@@ -188,6 +189,20 @@ StepDetails details_of(const detail::Declarations& program, StepRequest& request
       details.is_log_structured = index.is_log_structured;
   }
   return details;
+}
+
+/// Returns nullopt unless a move to other keys has references to replace, and the program has successors for all.
+std::optional<Successors> successors_for_move(const detail::Declarations& program, const StoredSchema& schema,
+                                              const std::string& table) {
+  if (!converts_keys(program, table)) return std::nullopt;
+  std::optional<Successors> all;
+  for (const auto& [referrer, rule] : schema.referrers(table)) {
+    const Successors successors = successors_of(program, referrer, *rule);
+    if (successors.empty()) return std::nullopt;
+    if (!all) all.emplace();
+    all->insert(all->end(), successors.begin(), successors.end());
+  }
+  return all;
 }
 
 /// Finds the table of an index or a rule to rebuild. A caller names it as "table.index", and either part may have dots.
@@ -280,6 +295,8 @@ Result<StepCall> complete_step_call(const Commands& commands, const Catalog& cat
       return fail(Errc::unknown_command, "this step needs release 1.3 on all members. Upgrade them, and migrate again");
     }
   }
+  if (request.kind == StepKind::move && all_run_1_3 && stored != nullptr && !stored->is_moving())
+    details.successors = successors_for_move(program, *catalog.schema, request.table);
   StepCall entry{only_removes(request.kind) ? schema_removal_command : schema_command,
                  {std::string(begin_action), fingerprint_of(program), encode_value(request)}};
   // The command of release 1.1 is used if it can express the step and some member still needs it, or if the details

@@ -36,9 +36,9 @@ StepCall findings_call(const LoggedFindings& found);
 
 /// Returns the call that goes into the log for the arguments of a StepCall. It has everything that the step stores,
 /// because a program that replays the entry may have other names for its fields. `all_run_1_2`: no member runs release
-/// 1.1 or an earlier one. Errors: invalid_argument, unknown_command, command_failed.
+/// 1.1 or an earlier one, and likewise for `all_run_1_3`. Errors: invalid_argument, unknown_command, command_failed.
 Result<StepCall> complete_step_call(const Commands& commands, const Catalog& catalog,
-                                    std::span<const std::string_view> args, bool all_run_1_2, bool all_run_1_3);
+                                    std::span<const std::string_view> args, bool all_run_1_2, bool all_run_1_3 = false);
 /// Whether these arguments of an entry begin a step without the StepDetails that it would have if `all_run_1_2` were
 /// true.
 bool lacks_details(std::span<const std::string_view> args);

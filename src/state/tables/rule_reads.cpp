@@ -47,6 +47,9 @@ std::optional<std::size_t> OpenTable::enforced(std::string_view rule, std::strin
   const state::StoredTable& stored = known().stored;
   const state::StoredRule* const found = stored.rule(rule);
   if (found == nullptr || (found->kind == RuleKind::total && !stored.covers(*found, key))) return std::nullopt;
+  // Until its target has moved, the reference that this one replaces is in force.
+  if (found->is_unproven() && TableAccess::state_of(rows_).catalog().schema->is_being_filled(found->target))
+    return std::nullopt;
   return first_rule_position + static_cast<std::size_t>(found - stored.rules().data());
 }
 

@@ -47,7 +47,7 @@ struct StoredRule {
   enum class Phase : std::uint8_t {
     building,
     ready,
-    spoiled,  ///< a total that a write could not maintain
+    spoiled,  ///< a total that a write could not maintain; see also is_unproven()
   };
 
   std::string name;
@@ -58,6 +58,9 @@ struct StoredRule {
   bool cascades = false;
   detail::ReferencePlace place = detail::ReferencePlace::anywhere;
   std::uint32_t sums = 0;
+
+  /// Whether this check or reference judges new writes, although older rows may break it.
+  bool is_unproven() const { return kind != RuleKind::total && phase == Phase::spoiled; }
 
   friend bool operator==(const StoredRule&, const StoredRule&) = default;
 };
