@@ -184,11 +184,13 @@ TableDeclaration origin_of(TableDeclaration table) {
   table.key_meaning = origin.key_meaning;
   const auto take_old_keys = [&](auto& function) {
     if (!origin.new_key || !function) return;
-    function = [new_key = origin.new_key, add = function](std::string_view key, std::string_view row,
-                                                          std::vector<Bytes>& keys) { add(new_key(key), row, keys); };
+    function = [new_key = origin.new_key, add = function](std::string_view key, std::string_view row, auto&& keys) {
+      add(new_key(key), row, keys);
+    };
   };
   for (detail::IndexDeclaration& index : table.indexes) take_old_keys(index.add_keys);
   for (detail::RuleDeclaration& rule : table.rules) take_old_keys(rule.add_rule_keys);
+  take_old_keys(table.add_all_keys);
   return table;
 }
 

@@ -602,7 +602,7 @@ std::vector<std::string> Store::command_labels() const {
 Shapes Store::command_shapes() const {
   Shapes shapes = shapes_of(parts_->commands);
   add_constraint_notes(shapes, declarations(), parts_->options.auto_migrate);
-  parts_->program.notes()->add_to(shapes);
+  parts_->program.add_to(shapes);
   if (parts_->run) parts_->run->add_to(shapes);
   return shapes;
 }

@@ -131,6 +131,8 @@ struct TableDeclaration {
   /// A table with `was` is also registered under its old name. In that second declaration, this field has the new name.
   std::string moves_to = {};
   std::vector<RuleDeclaration> rules = {};
+  /// Decodes a stored pair once, and appends its keys to one list for each index, and then one for each rule.
+  std::function<void(std::string_view key, std::string_view row, std::vector<Bytes>* lists)> add_all_keys = {};
 
   void add_to(Commands& commands) &&;
 };

@@ -169,6 +169,15 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin
       table.indexes.back().fields = fields_at<K, V>(index.parts);
     });
     if constexpr (has_rules) each_rule([&](const auto& rule) { table.rules.push_back(describe_rule(*this, rule)); });
+    if constexpr (sizeof...(Indexes) + sizeof...(Rules) > 0) {
+      table.add_all_keys = [self = *this](std::string_view bytes, std::string_view value, std::vector<Bytes>* list) {
+        const K key = self.read_key(bytes, true);
+        const V row = self.read_row(bytes, value);
+        const auto add = [&list](Bytes one) { list->push_back(std::move(one)); };
+        self.each_index([&](const auto& index) { index.each_key(key, row, add), ++list; });
+        self.each_rule([&](const auto& rule) { rule.each_rule_key(key, row, add), ++list; });
+      };
+    }
     return table;
   }
 

@@ -7,12 +7,12 @@
 
 #include <fmt/format.h>
 
+#include "base/build_id.hpp"
 #include "base/command_label.hpp"
 #include "base/log_sink.hpp"
 #include "state/compatibility/retyping.hpp"
 #include "state/compatibility/semantic_check.hpp"
 #include "state/compatibility/type_check.hpp"
-#include "state/compatibility/verify.hpp"
 #include "state/schema/schema_access.hpp"
 
 namespace flotilla::state {
@@ -52,12 +52,10 @@ std::optional<std::string> retyped_timer(const ReadTxn& txn, const std::set<std:
   return std::nullopt;
 }
 
-TableParts losing_in(const Nodes& nodes) {
-  TableParts layouts;
-  for (const auto& [id, shapes] : nodes.shapes) {
-    if (auto notes = ProgramNotes::in(shapes)) layouts.merge(notes->losing);
-  }
-  return layouts;
+/// One build can declare different tables, so its text includes them.
+std::string build_text(const ProgramNotes& notes) {
+  return fmt::format("{:016x}", detail::hash_of_name(fmt::format("{} {}", build_id({}), notes.fingerprint),
+                                                     detail::hash_of_name(encode_value(notes.meanings))));
 }
 
 }  // namespace
@@ -70,6 +68,12 @@ OwnProgram::OwnProgram(const Commands& commands, LogSink log_sink)
 void OwnProgram::resume(NodeId self, bool accepts_changes) {
   self_ = self;
   accepts_changes_ = accepts_changes;
+}
+
+void OwnProgram::add_to(Shapes& shapes) const {
+  notes_->add_to(shapes);
+  if (!notes_->meanings.tables.empty() && !has_inherited_ && shapes.size() < Commands::commands_max)
+    shapes.emplace(verified_label, build_text(*notes_));
 }
 
 OwnProgram::Others OwnProgram::others_in(const Nodes& nodes) const {
@@ -96,10 +100,36 @@ void OwnProgram::warn(const std::string& line) {
   if (warned_.insert(line).second) log_line(log_sink_, LogLevel::warning, "{}", line);
 }
 
+/// A member records its session only after this check. So the sessions in the data say which builds have verified it.
+Result<Tolerated> OwnProgram::check_rows(const Data& data, bool is_own_data) {
+  Provenance provenance;
+  const std::string own_build = build_text(*notes_);
+  std::size_t members = 0, writers = 0, same_builds = 0;
+  for (const auto& [id, shapes] : data.nodes.shapes) {
+    if (data.nodes.commands.at(id).empty()) continue;
+    ++members;
+    const auto verified = shapes.find(verified_label);
+    provenance.is_inherited = provenance.is_inherited || verified == shapes.end();
+    if ((id == self_) == is_own_data) {
+      ++writers;
+      if (verified != shapes.end() && verified->second == own_build) ++same_builds;
+    }
+    if (auto notes = ProgramNotes::in(shapes)) {
+      provenance.is_deployed = provenance.is_deployed || notes->fingerprint == notes_->fingerprint;
+      provenance.were_losing.merge(notes->losing);
+    }
+  }
+  provenance.is_inherited = provenance.is_inherited || members == 0;
+  provenance.is_same_build = writers > 0 && same_builds == writers;
+  auto found = check_program(data.txn, detail::Declarations::of(commands_), provenance, accepts_changes_, log_sink_);
+  if (!found) return found;
+  for (const std::string& line : found->warnings) warn(line);
+  return found;
+}
+
 Result<void> OwnProgram::check_checkpoint(const Data& data) {
   if (auto same = check_semantics(data, true); !same) return same;
-  const auto found =
-      check_program(data.txn, detail::Declarations::of(commands_), accepts_changes_, losing_in(data.nodes));
+  const auto found = check_rows(data, true);
   if (!found) return fail(found.error());
   for (const auto& [table, index] : found->unmaintained) {
     if (!others_in(data.nodes).have_notes) {
@@ -112,8 +142,7 @@ Result<void> OwnProgram::check_checkpoint(const Data& data) {
                      index));
     notes_->retired.emplace(table, index);
   }
-  for (const std::string& difference : found->differences) warn(difference + ". DB::migrate() builds it again");
-  for (const std::string& problem : found->broken_rules) warn(problem + ". DB::migrate() applies the rule again");
+  has_inherited_ = found->has_inherited;
   notes_->losing = found->losing;
   notes_->losing.merge(retyping_layouts(data.txn, detail::Declarations::of(commands_)));
   return {};
@@ -121,8 +150,7 @@ Result<void> OwnProgram::check_checkpoint(const Data& data) {
 
 Result<void> OwnProgram::check_snapshot(const Data& data) {
   if (auto same = check_semantics(data, false); !same) return same;
-  const auto found =
-      check_program(data.txn, detail::Declarations::of(commands_), accepts_changes_, losing_in(data.nodes));
+  const auto found = check_rows(data, false);
   if (!found) return fail(found.error());
   // This member tells the others about its lossy layouts and unmaintained indexes only when it starts. So it must
   // refuse a snapshot that reveals further ones.

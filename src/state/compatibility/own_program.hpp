@@ -9,6 +9,7 @@
 #include "flotilla/command.hpp"
 #include "flotilla/options.hpp"
 #include "flotilla/txn.hpp"
+#include "state/compatibility/start_check.hpp"
 #include "state/rows/sessions.hpp"
 #include "state/values/programs.hpp"
 
@@ -40,6 +41,8 @@ class OwnProgram {
   /// this member than the one with which the start has compared.
   void forget_previous() { is_unchanged_ = false; }
   std::shared_ptr<const ProgramNotes> notes() const { return notes_; }
+  /// Adds notes() to the shapes of a session, and the build if it has verified the data.
+  void add_to(Shapes& shapes) const;
   Others others(const std::shared_ptr<const Nodes>& nodes) const;
 
   // Each check fails with version_unsupported if the program must not run on this data.
@@ -51,6 +54,7 @@ class OwnProgram {
 
  private:
   Others others_in(const Nodes& nodes) const;
+  Result<Tolerated> check_rows(const Data& data, bool is_own_data);
   Result<void> check_semantics(const Data& data, bool is_own_data);
   void warn(const std::string& line);
 
@@ -59,7 +63,8 @@ class OwnProgram {
   const std::shared_ptr<ProgramNotes> notes_;
   NodeId self_;
   bool accepts_changes_ = false;
-  bool is_unchanged_ = false;  ///< the program that ran here before had the same types
+  bool has_inherited_ = false;  ///< the start has found a difference that no entry records yet
+  bool is_unchanged_ = false;   ///< the program that ran here before had the same types
   std::set<std::string> warned_;
   mutable std::mutex mutex_;
   // Guarded by mutex_:

@@ -17,8 +17,6 @@ namespace {
 
 /// The scrubber counts each row as this many bytes more than it has, because a lookup may read a page.
 constexpr std::uint64_t rule_lookup_bytes = 1024;
-/// In a sample, a large row counts as one more for each so many bytes.
-constexpr std::uint64_t rule_sample_bytes = 4096;
 
 /// Multiplies each sum by an odd factor that depends on the group, and adds the products modulo 2^64.
 std::uint64_t linear_hash(std::string_view group, const GroupSums& sums) {
@@ -33,33 +31,19 @@ RuleCheck rule_check_in(const ReadTxn& txn, const TableRule& at, const detail::T
           [other = txn.table(RuleCheck::other_table(at))](std::string_view key) { return other.contains(key); }};
 }
 
-/// Returns whether these were all rows, and none had a problem.
-bool check_first_rows(RuleCheck& check, Range rows, std::uint64_t count) {
-  for (const auto [key, row] : rows) {
-    if (count == 0 || !check.add_row(key, row)) return false;
-    count -= std::min(count, 1 + row.size() / rule_sample_bytes);
-  }
-  return true;
-}
+}  // namespace
 
-RuleCheck check_rule(const ReadTxn& txn, const TableRule& at, const detail::TableDeclaration& table,
-                     std::uint64_t rows) {
+RuleCheck check_rule(const ReadTxn& txn, const TableRule& at, const detail::TableDeclaration& table) {
   RuleCheck check = rule_check_in(txn, at, table);
   if (at.rule.phase == StoredRule::Phase::spoiled) return check;
-  if (!check_first_rows(check, txn.table(at.name).all(), rows)) {
-    check_first_rows(check, txn.table(at.name).all_backward(), rows);
-    if (at.rule.sums == 0) return check;
-    for (const auto [group, value] : txn.table(RuleCheck::other_table(at)).all()) {
-      if (rows-- == 0 || !check.try_group(group, value, txn.table(at.name))) break;
-    }
-  } else if (at.rule.kind == RuleKind::total) {
-    for (const auto [group, value] : txn.table(RuleCheck::other_table(at)).all()) check.add_group(group, value);
-    check.finish();
+  for (const auto [key, row] : txn.table(at.name).all()) {
+    if (!check.add_row(key, row)) return check;
   }
+  if (at.rule.kind != RuleKind::total) return check;
+  for (const auto [group, value] : txn.table(RuleCheck::other_table(at)).all()) check.add_group(group, value);
+  check.finish();
   return check;
 }
-
-}  // namespace
 
 std::string RuleCheck::other_table(const TableRule& at) {
   return at.rule.kind == RuleKind::reference ? at.rule.target : index_table(at.name, at.rule.name);
@@ -83,7 +67,11 @@ std::optional<std::vector<Bytes>> RuleCheck::read_rule_keys(std::string_view key
 
 bool RuleCheck::add_row(std::string_view key, std::string_view row) {
   if (problem_ || !at_.table.covers(at_.rule, key)) return !problem_;
-  const std::vector<Bytes> rule_keys = read_rule_keys(key, row).value_or(std::vector<Bytes>());
+  return add_rule_keys(key, read_rule_keys(key, row).value_or(std::vector<Bytes>()));
+}
+
+bool RuleCheck::add_rule_keys(std::string_view key, std::span<const Bytes> rule_keys) {
+  if (problem_ || !at_.table.covers(at_.rule, key)) return !problem_;
   if (const auto error = at_.first_violation(key, rule_keys, has_)) {
     const std::string_view message = error->what();
     problem_ = message.substr(message.find("the row "));  // without the fields of the typed error
@@ -93,9 +81,9 @@ bool RuleCheck::add_row(std::string_view key, std::string_view row) {
     const std::string_view group = group_of(at_.rule, rule_key);
     if (!has_(group))
       report("lacks the group that this program computes for the row " + key_text(at_.table.key_type, key));
-    GroupSums sums(1 + at_.rule.sums);
-    add_to_sums(sums, rule_key, 1);
-    balance_ += linear_hash(group, sums);
+    row_sums_.assign(1 + at_.rule.sums, 0);
+    add_to_sums(row_sums_, rule_key, 1);
+    balance_ += linear_hash(group, row_sums_);
   }
   return !problem_;
 }
@@ -104,16 +92,6 @@ bool RuleCheck::add_group(std::string_view group, std::string_view value) {
   GroupSums sums(1 + at_.rule.sums);
   if (!decode_sums(value, sums) || sums[0] <= 0) report("has a malformed group");
   balance_ -= linear_hash(group, sums);
-  return !problem_;
-}
-
-bool RuleCheck::try_group(std::string_view group, std::string_view value, const Table& rows) {
-  GroupSums sums(1 + at_.rule.sums);
-  GroupWitness witness;
-  const auto row = decode_sums(value, sums, &witness) ? rows.get(witness.key) : std::nullopt;
-  const auto rule_keys = row ? read_rule_keys(witness.key, *row) : std::nullopt;
-  if (rule_keys && std::ranges::count(*rule_keys, Bytes(group).append(witness.amounts)) == 0)
-    report("has another amount than this program computes for the row " + key_text(at_.table.key_type, witness.key));
   return !problem_;
 }
 
@@ -127,25 +105,11 @@ std::optional<std::string> verify_rules(const ReadTxn& txn, const StoredSchema& 
     for (const StoredRule& rule : known->stored.rules()) {
       const detail::TableDeclaration& table = *find_table(program, name);
       if (find_rule(table, rule.name) == nullptr) continue;  // the table is dropped by its name
-      const RuleCheck check = check_rule(txn, {name, known->stored, rule}, table, UINT64_MAX);
+      const RuleCheck check = check_rule(txn, {name, known->stored, rule}, table);
       if (check.problem() || check.unreadable()) return check.problem() ? check.problem() : check.unreadable();
     }
   }
   return std::nullopt;
-}
-
-std::vector<std::string> sample_rules(const ReadTxn& txn, const StoredTable& stored,
-                                      const detail::TableDeclaration& table, std::uint64_t rows) {
-  std::vector<std::string> problems;
-  for (const StoredRule& rule : stored.rules()) {
-    if (find_rule(table, rule.name) == nullptr) continue;
-    const RuleCheck check = check_rule(txn, {table.name, stored, rule}, table, rows);
-    if (!check.problem()) continue;
-    problems.push_back(*check.problem());
-    const KnownTable& known = *stored_schema_of(txn)->find(table.name);
-    known.doubt_about(*known.stored.rule(rule.name)) = true;
-  }
-  return problems;
 }
 
 RuleScrubber::RuleScrubber(const detail::Declarations& program) : program_(program) {

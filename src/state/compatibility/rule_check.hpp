@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -28,9 +29,9 @@ class RuleCheck {
 
   // These three return whether nothing is wrong so far.
   bool add_row(std::string_view key, std::string_view row);
+  /// `rule_keys` are those of the row, sorted and distinct.
+  bool add_rule_keys(std::string_view key, std::span<const Bytes> rule_keys);
   bool add_group(std::string_view group, std::string_view value);
-  /// Compares only the GroupWitness with its row.
-  bool try_group(std::string_view group, std::string_view value, const Table& rows);
   /// To be called after all rows and groups have been added.
   void finish();
 
@@ -46,18 +47,17 @@ class RuleCheck {
   const detail::RuleDeclaration& declared_;
   const std::function<bool(std::string_view)> has_;
   std::uint64_t balance_ = 0;  ///< a linear hash of the rows, minus that of the groups
+  GroupSums row_sums_;         ///< only kept for its memory
   std::optional<std::string> problem_;
   std::optional<std::string> unreadable_;
 };
 
-// In these two, `schema` is the one that is stored in `txn`, and the program is compatible with it.
-
-/// Returns the first problem of any rule.
+/// Checks one rule against all rows.
+RuleCheck check_rule(const ReadTxn& txn, const TableRule& at, const detail::TableDeclaration& table);
+/// Returns the first problem of any rule. `schema` is the one that is stored in `txn`, and the program is compatible
+/// with it.
 std::optional<std::string> verify_rules(const ReadTxn& txn, const StoredSchema& schema,
                                         const detail::Declarations& program);
-/// Checks the rules of one table with about so many rows at each end. Puts those in doubt that have a problem, and returns these.
-std::vector<std::string> sample_rules(const ReadTxn& txn, const StoredTable& stored,
-                                      const detail::TableDeclaration& table, std::uint64_t rows);
 
 /// Checks all ready rules a little at a time, and puts those in doubt that have a problem. Thread: one at a time.
 ///

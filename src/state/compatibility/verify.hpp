@@ -1,11 +1,12 @@
-// Compares the stored indexes and rules with what the program computes from the rows: completely for model::verify(),
-// with samples when a member starts, and gradually for the scrubber. It also checks an index that is being built,
-// except in the scrubber.
+// Compares the stored indexes and rules with what the program computes from the rows, one lookup at a time: completely
+// for model::verify(), and gradually for the scrubber. It also checks an index that is being built, except in the
+// scrubber. table_pass.hpp is much faster, but cannot name a row.
 #pragma once
 
 #include <cstdint>
+#include <memory>
+#include <optional>
 #include <string>
-#include <vector>
 
 #include "flotilla/detail/declaration.hpp"
 #include "flotilla/error.hpp"
@@ -17,19 +18,12 @@ namespace flotilla::state {
 /// See model::verify().
 [[nodiscard]] Result<void> verify_indexes(const ReadTxn& txn, const detail::Declarations& program);
 
-/// The differences that check_program() has found, but that do not prevent a start.
-struct Sampled {
-  TableParts unmaintained;               ///< dropped indexes whose stored keys the program cannot compute
-  TableParts losing;                     ///< see ProgramNotes
-  std::vector<std::string> differences;  ///< of other indexes, which are in doubt from now on
-  std::vector<std::string> broken_rules;
-};
-/// Checks a program before it starts. It compares the types, and checks with a sample of the rows that the layouts lose
-/// nothing, and that the indexes and rules still give the same results. `were_losing`: the layouts that members found
-/// to lose data at their last start. Commands may have overwritten those rows since. Errors: version_unsupported;
-/// damaged, if that is why an index differs.
-[[nodiscard]] Result<Sampled> check_program(const ReadTxn& txn, const detail::Declarations& program,
-                                            bool accepts_changes, const TableParts& were_losing);
+/// Describes the first difference between an index and the rows that can be read.
+std::optional<std::string> first_difference(const ReadTxn& txn, const std::string& name, const StoredTable& table,
+                                            const StoredIndex& index, const detail::IndexDeclaration& declared);
+/// Reads the schema from its rows. Readers get no new catalog when only a step advances, so the catalog's schema may
+/// have an old position.
+Result<std::shared_ptr<const StoredSchema>> exact_schema(const ReadTxn& txn);
 
 /// Compares all ready indexes with their rows, a little at a time, and puts those in doubt that differ. Each row and
 /// each pair is compared within one transaction, so commands may run between the calls. Thread: one at a time.

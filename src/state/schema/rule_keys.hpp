@@ -48,8 +48,8 @@ using GroupSums = std::vector<WideSum>;
 std::string_view group_of(const StoredRule& total, std::string_view rule_key);
 /// Adds the row and the amounts of a rule key to a group if `sign` is 1, and subtracts them if it is -1.
 void add_to_sums(GroupSums& sums, std::string_view rule_key, int sign);
-/// The last row that has added something to a group, as long as it is there. It lets a start find out, without reading all rows,
-/// that a program computes other amounts.
+/// The last row that has added something to a group, as long as it is there. Only release 1.2 makes use of it, but
+/// all members must store the same bytes.
 struct GroupWitness {
   std::string_view key;  ///< empty if there is none
   std::string_view amounts;

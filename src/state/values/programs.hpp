@@ -21,6 +21,8 @@ namespace flotilla::state {
 /// Begins the name of a lossy layout that stands for the new types of an empty table (compatibility/retyping.hpp). No declared
 /// layout has a zero byte in its name.
 inline constexpr std::string_view retyping_prefix("new\0types ", 10);
+/// The label of a shape that names the build which has verified a member's indexes and rules. No command has version 0.
+inline constexpr std::string_view verified_label = "verified@0";
 
 /// What a member tells the others about its program. The fields are in the log, in this order.
 struct ProgramNotes {
