@@ -14,6 +14,8 @@
 #                 minutes. Flags: --rounds, --milliseconds (of a round), --warehouses, --items, --customers, --directory.
 #                 With `--compare references`, measure what its foreign keys cost.
 #   cascade       Time cascades that remove 10,000 and 100,000 rows. This takes about half a minute.
+#   verification  Time the first start of a new build with 1 and 10 million rows, and a further start. This takes about
+#                 three minutes and 3 GB of disk. Flags: --rows (of the smaller size), --rounds, --directory.
 #   cliffs        Measure counts in queries and commands, 10,000 live queries, request ids, a queue in the write buffer, and
 #                 large values in a fragmented file. This takes under four minutes. Flags: --rounds, --only, --directory.
 #   sql           Compare SQL statements with SQLite on its own tables. `--memory 600000` measures memory at ten times the rows.
@@ -38,7 +40,7 @@ compare=(tests/bench/compare.py --bin build/release/tests/bench)
 # The benchmarks that are one program in tests/bench. If a second word follows, that target is its first argument.
 declare -A programs=(
   [allocations]=allocations [cascade]=cascade [cliffs]=cliffs/cliffs [distance]=distance [queries]=queries [sql]=sql
-  [tpcc]=tpcc/contest [import]="import $cli" [journal]="journal $cli" [typed_files]="typed_files $cli"
+  [tpcc]=tpcc/contest [import]="import $cli" [journal]="journal $cli" [typed_files]="typed_files $cli" [verification]=verification
 )
 
 bench_program() {

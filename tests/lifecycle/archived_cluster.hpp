@@ -78,6 +78,11 @@ class ArchivedCluster {
 
   /// Repeats a call under one request id until it succeeds.
   Bytes call(std::string_view name, const std::vector<std::string>& args) {
+    return *call_until(name, args, [](const Error&) { return false; });
+  }
+  /// Also ends with an error that `is_final`.
+  Result<Bytes> call_until(std::string_view name, const std::vector<std::string>& args,
+                           bool (*is_final)(const Error&)) {
     const CallOptions options{.request_id = std::to_string(++requests_)};
     const auto result = std::make_shared<std::optional<Result<Bytes>>>();
     Result<Bytes> answer;
@@ -87,9 +92,9 @@ class ArchivedCluster {
                                  options);
       scheduler.run_until([&] { return result->has_value(); });
       answer = std::exchange(*result, std::nullopt).value_or(fail(Error(Errc::timeout)));
-      return answer.has_value();
+      return answer || is_final(answer.error());
     });
-    return *answer;
+    return answer;
   }
 
   /// Starts the members that are down, and waits until all vote and have caught up.
@@ -104,6 +109,7 @@ class ArchivedCluster {
     for (std::size_t at = 0; at < member_count; ++at) {
       if (members.at(at)->running()) continue;
       Commands own = commands;
+      own.add(programs.at(at));
       add_program_(own, at);
       ArchivedMember::require(members.at(at)->start(own));
     }
@@ -142,6 +148,7 @@ class ArchivedCluster {
   testing::SimScheduler scheduler;
   testing::SimNetwork network{scheduler};
   std::array<std::unique_ptr<ArchivedMember>, member_count> members;
+  std::array<Commands, member_count> programs;  ///< what each member has besides, from its next start on
 
  private:
   AddProgram add_program_;

@@ -2,7 +2,7 @@
 lifecycle_sources = files('main.cpp', 'releases.cpp', 'shop.cpp', 'story.cpp', 'table_part.cpp', 'world.cpp')
 foreach feature : ['alternatives', 'crashes', 'dependents', 'enumerators', 'exports', 'failed_timers', 'fields', 'history',
     'indexes', 'layouts', 'live_queries', 'moves', 'nested_types', 'numbers', 'paging', 'parameters', 'rules', 'sequences',
-    'sorted_runs', 'tables', 'tokens', 'field_edits']
+    'sorted_runs', 'tables', 'tokens', 'field_edits', 'warehouse']
   lifecycle_sources += files('features' / feature + '.cpp')
 endforeach
 lifecycle_sources += sqlite_dep.found() ? files('features/sql.cpp') : []

@@ -5,6 +5,7 @@ model_tests = {
   'schema': ['fit_test.cpp', 'lagging_leader_test.cpp', 'sorted_runs_test.cpp', 'steps_test.cpp', 'upgrade_test.cpp'],
   'schema_edits': ['changes_test.cpp', 'meaning_test.cpp', 'repair_test.cpp', 'rules_test.cpp'],
   'field_edits': ['auto_migrate_test.cpp', 'cascades_test.cpp', 'edits_test.cpp', 'empty_tables_test.cpp'],
+  'schema_derived': ['derived_test.cpp', 'outliving_test.cpp'],
 }
 foreach name, sources : model_tests
   test(name, executable('test_' + name, sources, dependencies: [flotilla_testing_dep, member_dep, test_dep, sqlite_dep]),

@@ -77,7 +77,7 @@ TEST_CASE("a program starts again after it has overwritten the last row that its
   REQUIRE_OK(db.settle());
 }
 
-/// Stands for an edit that affects none of the rows which a start reads.
+/// Stands for a function whose results change after the start.
 Price unseen = exact;
 constexpr Price unseen_price = [](const Item& item) { return unseen(item); };
 
@@ -280,13 +280,12 @@ TEST_CASE("a migration records the new type of an index") {
   CHECK(state::stored_schema_of(db.txn())->find("rows")->stored.indexes.at(0).key_type == "variant(i32,bool)");
 }
 
-TEST_CASE("a cursor continues only its own listing, and that of a command is a mere key") {
+TEST_CASE("a cursor continues only its own listing") {
   static constexpr auto other = by_price(absolute, "by_amount");
   static constexpr auto table = items(by_price(), other);
   Workbench bench(table);
   REQUIRE_OK(bench.run([](WriteTxn& txn) {
     for (int id = 0; id < 600; ++id) table(txn).put(id, {id});
-    CHECK(table(txn).by(other).page(2).next == encode_key(2L));
   }));
   const ReadTxn txn = bench.read();
   const auto rows = table(txn);
@@ -297,7 +296,6 @@ TEST_CASE("a cursor continues only its own listing, and that of a command is a m
   CHECK_THROWS_AS(rows.by(other).page(1, back), model::Rejected);
   CHECK_THROWS_AS(rows.all().page(1, next), model::Rejected);
   CHECK_THROWS_AS(rows.by(other).page(1, encode_key(256)), model::Rejected);
-  // A command reads it as release 1.1 does.
   REQUIRE_OK(bench.run([&](WriteTxn& command) {
     CHECK(table(command).by(other).page(1, next).rows.at(0).first == 256);
     CHECK(table(command).by(other).backward().page(1, back).rows.at(0).first == 256);

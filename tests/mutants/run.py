@@ -108,6 +108,7 @@ def checks(seeds):
         Check("model", "tests/model/test_model"),
         Check("schema", "tests/model/test_schema"),
         Check("schema_edits", "tests/model/test_schema_edits"),
+        Check("schema_derived", "tests/model/test_schema_derived"),
         Check("model_calls", "tests/model/test_model_calls", times=2),
         Check("services", "tests/services/test_services"),
         Check("durability", "tests/member/test_durability"),

@@ -29,6 +29,8 @@ struct Reading {
   static std::vector<std::string> plain_tables(const ReadTxn& txn);
   /// Whether this may be the name of a dropped table, index or total.
   static bool may_be_dropped(const ReadTxn& txn, std::string_view table);
+  /// Fails with invalid_argument if this is the old name of a table that has moved.
+  static Result<void> check_name(const ReadTxn& txn, std::string_view table);
 
   /// While this object lives, reads in the transaction are hidden from the running query, so a live query does not depend on them.
   class Unnoticed {

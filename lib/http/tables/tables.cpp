@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/reading.hpp"
 #include "flotilla/standard.hpp"
 #include "http/exchange/exchange.hpp"
 #include "http/tables/row_pages.hpp"
@@ -33,6 +34,8 @@ Reply condition_failed(const char* why) {
 }
 
 Reply value_of(const Exchange& exchange, const ReadTxn& txn) {
+  if (const auto named = detail::Reading::check_name(txn, exchange.target.second); !named)
+    return make_reply(named.error());
   const auto value = txn.table(exchange.target.second).get(exchange.target.rest);
   if (txn.error()) return make_reply(*txn.error());
   if (!value) return make_reply(Error(Errc::not_found, "there is no such key"));
@@ -49,6 +52,7 @@ Reply value_of(const Exchange& exchange, const ReadTxn& txn) {
 }
 
 Result<WantedRows> wanted_rows(const Target& target, const ReadTxn& txn, std::size_t default_limit) {
+  if (auto named = detail::Reading::check_name(txn, target.second); !named) return fail(named.error());
   const std::string prefix = target.value("prefix").value_or("");
   WantedRows wanted{.table = target.second,
                     .from = std::max(target.value("from").value_or(""), prefix),

@@ -25,7 +25,7 @@ namespace {
 // One build may choose its functions at run time, as tests do. So each start verifies the tables for which that is cheap.
 constexpr std::uint64_t cheap_table_rows = 5000;
 constexpr std::uint64_t cheap_table_bytes = 4U << 20;
-constexpr std::uint64_t rows_between_reports = 2'000'000;
+constexpr std::uint64_t rows_between_reports = 1'000'000;
 
 constexpr std::string_view edited_index_advice =
     ". To change an index, give it a new name, and drop the old one. Or stop all members, start them with the option "

@@ -54,6 +54,14 @@ bool Reading::may_be_dropped(const ReadTxn& txn, std::string_view table) {
   return schema->find(table.substr(0, table.rfind('.'))) != nullptr;
 }
 
+Result<void> Reading::check_name(const ReadTxn& txn, std::string_view table) {
+  const state::StoredSchema* const schema = ReadTxnState::of(txn).catalog().schema.get();
+  const std::string* const moved = schema == nullptr ? nullptr : schema->moved_to(table);
+  // A program may have declared the name again, and may have written to it before its migration.
+  if (moved == nullptr || !txn.table(table).empty()) return {};
+  return fail(Errc::invalid_argument, state::moved_text(table, *moved));
+}
+
 Reading::Unnoticed::Unnoticed(const ReadTxn& txn) : txn_(ReadTxnState::of(txn)), query_(txn_.query()) {
   txn_.set_query(nullptr);
 }
