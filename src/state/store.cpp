@@ -76,6 +76,18 @@ Result<void> check_on(Store& store, OwnProgram& program, Result<void> (OwnProgra
   return checked || (checked.error() == Errc::damaged && store.damage()) ? Result<void>() : checked;
 }
 
+/// Makes the next start verify all indexes and rules, and tolerate what differs. Returns LMDB's code.
+int forget_verifications(const Rows& rows) {
+  std::map<std::string, std::string> changed;
+  int code = rows.each(node_prefix, [&](std::string_view key, std::string_view value) {
+    auto row = decode_node(value);
+    if (row && row->shapes.erase(std::string(verified_label)) > 0) changed.emplace(key, encode(*row));
+    return true;
+  });
+  for (const auto& [key, value] : changed) code = code == 0 ? rows.put(key, value) : code;
+  return code;
+}
+
 /// Describes the data file that LMDB has open.
 std::optional<struct stat> open_file_of(const Environment& env) {
   mdb_filehandle_t descriptor = -1;
@@ -215,7 +227,8 @@ Result<void> Store::accept_damage(const std::filesystem::path& directory, const 
       const int code = rows.put(table_key(table.name), encode(TableRow{table.kind, table.checksum}));
       if (code != 0) return code;
     }
-    return rows.accept_damage();
+    const int code = rows.accept_damage();
+    return code == 0 ? forget_verifications(rows) : code;
   };
   auto begun =
       change_rows(env, "record a checksum", record_checksums).and_then([&] { return (*store)->begin_checkpoint(); });

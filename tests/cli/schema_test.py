@@ -205,8 +205,7 @@ class Indexes(SchemaCase):
         self.assertIn('does not compute for the row 43', self.findings(application('indexes'), member)[0])
         self.assertRegex(self.program.attempt('doctor', member.directory).stdout,
                          'stop all members.*accept_changed_schema.* flotilla migrate --rebuild users.by_email')
-        member.options = '--set', 'accept_changed_schema=true'
-        member.start(application('indexes'))
+        member.start(application('indexes'))  # after a salvage, a difference does not prevent the start
         member.wait()
         self.ask(member, 'migrate', '--rebuild', 'users.by_email')
         member.close()

@@ -154,7 +154,7 @@ TEST_CASE("keys that would merge are refused, and a failed move leaves the old t
   REQUIRE_OK(db.call(0, sign_up, 50));
   merged_id = 30;
   CHECK_SAYS(db.open(club<merging>()), "for the row 30 of users, converting its key");
-  merged_id = 0;  // as if the start had not read that row
+  merged_id = 0;  // as if an older voter wrote that row after the start
   REQUIRE_OK(db.open(club<merging>()));
   merged_id = 30;
   CHECK_SAYS(db.migrate(0), "the row 30 of users cannot be moved");

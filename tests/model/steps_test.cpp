@@ -199,26 +199,28 @@ TEST_CASE("a row that cannot be converted stops the layout, and can be replaced"
 }
 
 /// Forgets the address of the user who has so many cents.
-template <long Cents>
+long forgotten_cents = 0;
 constexpr auto forgetful = model::layout(
     "forgetful",
     [](const UserV1& old) {
-      return User{old.cents == Cents ? "" : old.email, 1, old.cents};
+      return User{old.cents == forgotten_cents ? "" : old.email, 1, old.cents};
     },
     [](const User& user) {
       return UserV1{user.email, user.cents};
     });
-constexpr auto forgets_first = model::table<int, User>("users", forgetful<0>);
-constexpr auto forgets_middle = model::table<int, User>("users", forgetful<100>);
-constexpr auto may_forget = model::table<int, User>("users", forgetful<100>.lossy());
+constexpr auto forgets_middle = model::table<int, User>("users", forgetful);
+constexpr auto may_forget = model::table<int, User>("users", forgetful.lossy());
 
 TEST_CASE("a layout loses nothing, unless it is declared as lossy") {
   Alone db(200);
-  CHECK_SAYS(restart(db, 0, program<forgets_first, User>()),
-             "for the row 0 of users, the layout forgetful loses or changes something");
+  forgotten_cents = 100;
+  CHECK_SAYS(restart(db, 0, program<forgets_middle, User>()),
+             "for the row 100 of users, the layout forgetful loses or changes something");
   Commands commands = program<forgets_middle, User>();
   commands.add("touch", [](WriteTxn& txn, const Args&) { return forgets_middle(txn).update(100, [](User&) {}).email; });
+  forgotten_cents = -1;  // as if an older voter wrote that row after the start
   REQUIRE_OK(restart(db, 0, commands));
+  forgotten_cents = 100;
   CHECK_SAYS(db.command(0, "touch", {}), "the row 100 of users cannot be read: the layout forgetful loses");
   CHECK_SAYS(db.migrate(0), "the row 100 of users cannot be converted: the layout forgetful loses");
   CHECK(db.get(0, "users", encode_key(100)).value() == encode_value(UserV1{"100", 100}));
