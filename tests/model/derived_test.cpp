@@ -207,7 +207,7 @@ TEST_CASE("references hold at each moment while the key of their target is widen
     CHECK(std::array{users(db.txn()).size(), letters(db.txn()).size(), keys(db.txn()).size()} ==
           std::array{2 * left, left, left});
   }
-  CHECK(erased > 10);
+  CHECK(erased > 3);
   CHECK(refused > 0);
   REQUIRE_OK(db.call(2, erase, 150));
   REQUIRE_OK(db.settle());

@@ -157,7 +157,7 @@ TEST_CASE("parameters with names cannot change places while a timer waits") {
   constexpr Pay named{"pay", "from", "to"};
   REQUIRE_OK(db.open(program(named)));
   CHECK_SAYS(db.open(program({"pay", "to", "from"})),
-             "the field from in the arguments of the command 'pay' has moved from position 1 to 2");
+             "the parts of the arguments of the command 'pay' have moved, but a timer waits");
   REQUIRE_OK(db.open(program({"pay", "payer", "to"})));
   CHECK(db.has_logged("is renamed to payer"));
   CHECK_THROWS_AS(Pay("pay", "to", "to"), std::invalid_argument);

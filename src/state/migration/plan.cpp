@@ -214,10 +214,12 @@ std::vector<Status::Step> plan_steps(const detail::Declarations& program, const 
   Plan plan(catalog, records_meanings, are_upgraded);
   for (const auto& [name, table] : program.tables) plan.add_retyping(*table);
   for (const auto& [name, table] : program.tables) plan.add_urgent_rules(program, *table);
-  // The targets of replaced references move last, because cascades wait from then until the successors are proven.
+  // Tables with replaced references get their new keys last, because cascades may wait from then until the successors
+  // are proven.
   const auto is_late = [&](const detail::TableDeclaration& table) {
-    return are_upgraded && table.was && table.was->new_key && catalog.schema &&
-           !catalog.schema->referrers(table.was->name).empty();
+    if (!are_upgraded || !table.was || !table.was->new_key || !catalog.schema) return false;
+    const auto is_replaced = [](const auto& rule) { return rule.is_dropped && rule.kind == RuleKind::reference; };
+    return !catalog.schema->referrers(table.was->name).empty() || std::ranges::any_of(table.rules, is_replaced);
   };
   for (const bool wants_late : {false, true}) {
     for (const auto& [name, table] : program.tables) {
