@@ -16,6 +16,7 @@
 #include "datadir/layout.hpp"
 #include "datadir/other_databases.hpp"
 #include "datadir/plan.hpp"
+#include "datadir/program_check.hpp"
 #include "datadir/redo_owner.hpp"
 #include "datadir/replay.hpp"
 #include "datadir/skip.hpp"
@@ -210,19 +211,6 @@ Result<void> form_after_restore(const Surroundings& surroundings, const Options&
   return open_log(surroundings, options).map([&](auto log) { started.log = std::move(log); });
 }
 
-/// The program must fit the data before any of its commands runs. Without their records, that is before the steps in the log.
-Result<void> check_program(const Opened& started, const Options& options) {
-  const auto fits = started.store->check_program(started.identity.node_id, options.accept_changed_schema);
-  if (fits || fits.error() != Errc::version_unsupported || started.log->last_index() <= started.store->applied().index)
-    return fits;
-  return fail(
-      Errc::version_unsupported,
-      fits.error().message() +
-          ". This member was not closed, and the last entries of its log may change that schema. If it has just "
-          "migrated, start it once with the program that did so, and close it",
-      fits.error());
-}
-
 /// Commands may have read wrong values from such a database, so their records must not outlive it.
 Result<void> void_records_of_wrong_data(files::FileSystem& files, const Options& options, const Opened& started) {
   const std::filesystem::path database = started.directory->path();
@@ -261,7 +249,7 @@ Result<Opened> start_again(const Surroundings& surroundings, const Options& opti
   started.store = std::move(*store);
   started.redo_log = open_redo_log(files, options, started.identity);
   started.has_records = !started.redo_log->is_empty() && started.log->last_index() > started.store->applied().index;
-  if (auto fits = started.has_records ? Result<void>() : check_program(started, options); !fits)
+  if (auto fits = started.has_records ? Result<void>() : check_program(started, options, surroundings.deferred_rows_min); !fits)
     return fail(fits.error());
 
   const LogContinuity fit =
@@ -503,7 +491,7 @@ Result<Opened> start_member(const Surroundings& surroundings, const Options& opt
       { const Opened closed = std::move(*started); }
       return start_member(surroundings, options, commands);
     }
-    if (auto fits = check_program(*started, options); !fits) return fail(fits.error());
+    if (auto fits = check_program(*started, options, surroundings.deferred_rows_min); !fits) return fail(fits.error());
   }
   if (auto begun = has_run ? begin_next_run(surroundings, options, *started) : Result<void>(); !begun)
     return fail(begun.error());
@@ -524,6 +512,7 @@ Result<Opened> start_member(const Surroundings& surroundings, const Options& opt
   Index last = std::min(recovered.known_committed(), runnable);
   const Index checked = started->store->applied_index();
   for (;;) {
+    if (auto fits = last > checked ? finish_program_check(*started) : Result<void>(); !fits) return fail(fits.error());
     const auto done = replay(options, *started->store, *started->log, last, spooling_to(started->journal.get()));
     const bool needs_copy = !done && (done.error() == Errc::diverged || done.error() == Errc::unknown_command);
     if (!done && !needs_copy) return fail(done.error());

@@ -25,6 +25,7 @@ struct Surroundings {
   std::uint64_t boot = 0;                 ///< see state::CommandTrace::Origin
   files::FileSystem* archive = nullptr;   ///< see journal::Journal::Start
   std::uint64_t wall_clock = UINT64_MAX;  ///< microseconds since the epoch; only a member that will run needs it
+  std::uint64_t deferred_rows_min = UINT64_MAX;  ///< see check_program()
 };
 
 /// Opens Options::data_dir and begins a new run of its member. If the directory holds no member yet, it creates one.

@@ -96,6 +96,9 @@ struct InvariantBroken : std::logic_error {
 }
 #endif
 
+/// Fewer rows are verified in a few hundredths of a second, for which a cluster does not miss the member.
+constexpr std::uint64_t deferred_rows_min = 50'000;
+
 }  // namespace
 
 DbImpl::Threads::Threads(const std::function<void(const Error&)>& failed, const net::Port& port)
@@ -149,7 +152,8 @@ Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& co
                                    .trace_files = pinned.get(),
                                    .boot = datadir::this_boot(),
                                    .archive = &files::posix_file_system(),
-                                   .wall_clock = wall_clock()},
+                                   .wall_clock = wall_clock(),
+                                   .deferred_rows_min = deferred_rows_min},
                                   options, commands);
     });
   };
@@ -239,10 +243,15 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
   return started;
 }
 
-/// Waits until the first read sees everything that this member knows to be committed.
+/// Waits until the first read sees everything that this member knows to be committed, and the program has verified it.
 Result<void> DbImpl::wait_until_applied(db::Cancellation& cancellation) {
-  if (!member_->committed_at_start()) return {};
+  if (!member_->committed_at_start() && !member_->unverified()) return {};
   const auto probes = options().answer_probes_while_opening ? db::answer_probes(*streams_) : nullptr;
+  for (; member_->unverified(); std::this_thread::sleep_for(std::chrono::milliseconds(10))) {
+    if (auto fault = member_->status().fault) return fail(std::move(*fault));
+    if (cancellation.is_requested()) return fail(db::Cancellation::error());
+  }
+  if (!member_->committed_at_start()) return {};
   const auto applied = std::make_shared<std::promise<Result<Index>>>();
   auto reached = applied->get_future();
   member_->barrier([applied](Result<Index> result) { applied->set_value(std::move(result)); },

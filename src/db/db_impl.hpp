@@ -46,6 +46,7 @@ class DbImpl {
   Result<ReadTxn> read_local();
   /// Returns the log time of the newest applied entry, or 0 if the member no longer works.
   std::uint64_t applied_time();
+  std::optional<Error> unverified() const { return member_->unverified(); }
   /// See flotilla/detail/confirmation.hpp.
   bool is_confirmed(const DigestAt& seen) { return !refuse() && member_->is_confirmed(seen); }
   void when_confirmed(const DigestAt& seen, std::function<void(Result<void>)> done, const CallOptions& call);

@@ -60,7 +60,6 @@ void Assembly::start() {
     open_services(context_, {driver_, applying_, discovery_, storage_, leading_, requests_, faults_});
   replication_.connect();
   faults_.start();
-  requests_.register_session();
   const auto& members = driver_.core().configuration().members;
   if (members.size() == 1 && members.front().id == driver_.core().id()) driver_.core().campaign();
   tick_after(tick_interval(context_.options));

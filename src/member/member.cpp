@@ -171,6 +171,7 @@ bool Member::has_command(std::string_view name) const {
 
 std::optional<Error> Member::refuse(std::string_view name, std::span<const std::string_view> args,
                                     const state::RequestName& request, const state::CallerName& caller) const {
+  if (auto why = unverified()) return why;
   if (!has_command(name)) {
     return Error(
         Errc::unknown_command,

@@ -85,7 +85,14 @@ class Member {
   Subscription subscribe(Subscribe wanted, FeedHandler handler) {
     return Subscription(subscriptions_->add(std::move(wanted), std::move(handler)));
   }
-  [[nodiscard]] Result<ReadTxn> read() { return data_dir_.store().read(); }
+  [[nodiscard]] Result<ReadTxn> read() {
+    if (data_dir_.store().pass().is_pending) [[unlikely]] {
+      if (auto why = unverified()) return fail(std::move(*why));
+    }
+    return data_dir_.store().read();
+  }
+  /// Set until the program is known to fit the rows. So long, the member refuses reads and commands.
+  std::optional<Error> unverified() const { return data_dir_.store().unverified(); }
   std::uint64_t applied_time() const { return data_dir_.store().applied_time(); }
 
   /// See Applier::read_at().

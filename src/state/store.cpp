@@ -72,7 +72,7 @@ Result<void> check_on(Store& store, OwnProgram& program, Result<void> (OwnProgra
   if (!store.schema() && !has_types && std::ranges::none_of(store.nodes()->shapes, had_types)) return {};
   const auto txn = store.read();
   if (!txn) return fail(txn.error());
-  const auto checked = (program.*check)({*txn, *store.nodes(), store.applied().configuration});
+  const auto checked = (program.*check)({*txn, *store.nodes(), store.applied().configuration, store.pass()});
   return checked || (checked.error() == Errc::damaged && store.damage()) ? Result<void>() : checked;
 }
 
@@ -684,9 +684,25 @@ bool Store::has_unsaved_failure() const {
   return failed && failed > last_checkpoint().index && !damage();
 }
 
-Result<void> Store::check_program(NodeId self, bool accepts_changes) {
+Result<void> Store::check_program(NodeId self, bool accepts_changes, std::uint64_t deferred_rows_min) {
   parts_->program.resume(self, accepts_changes);
-  return check_on(*this, parts_->program, &OwnProgram::check_checkpoint);
+  if (const auto txn = read()) pass_.rows = parts_->program.unverified_rows(*txn, *nodes());
+  pass_.is_pending = pass_.rows >= deferred_rows_min && !damage();
+  return pass_.is_pending ? check_replayed() : check_on(*this, parts_->program, &OwnProgram::check_checkpoint);
+}
+
+Result<void> Store::verify_rows() {
+  FLOTILLA_ASSERT(pass_.is_pending);
+  if (fenced()) return {};  // install() checks the copy that replaces these rows
+  auto fits = check_on(*this, parts_->program, &OwnProgram::check_checkpoint);
+  if (!fits) parts_->machine.set_fault(fits.error());
+  return fits;
+}
+
+std::optional<Error> Store::unverified() const {
+  if (!pass_.is_pending) return std::nullopt;
+  return Error(Errc::no_leader, fmt::format("this member runs a new build, which has verified {} of {} rows so far",
+                                            pass_.verified_rows.load(), pass_.rows.load()));
 }
 
 Result<void> Store::check_replayed() {

@@ -27,6 +27,7 @@
 #include "state/apply/replay_check.hpp"
 #include "state/apply/safeguards.hpp"
 #include "state/buffer/limits.hpp"
+#include "state/compatibility/pass_progress.hpp"
 #include "state/copies/snapshot.hpp"
 #include "state/lmdb/checkpoint.hpp"
 #include "state/lmdb/space.hpp"
@@ -275,9 +276,17 @@ class Store {
   /// Whether a step has failed since the last checkpoint. A corrected program could not replay that.
   bool has_unsaved_failure() const;
   /// Fails with version_unsupported unless this program fits the database. It may also set damage(). A start calls the first
-  /// before it replays the log, and the second afterwards.
-  [[nodiscard]] Result<void> check_program(NodeId self, bool accepts_changes);
+  /// before it replays the log, and the second afterwards. If the first would have to read at least `deferred_rows_min` rows, it
+  /// checks only the types, and marks pass() as pending.
+  [[nodiscard]] Result<void> check_program(NodeId self, bool accepts_changes,
+                                           std::uint64_t deferred_rows_min = std::numeric_limits<std::uint64_t>::max());
   [[nodiscard]] Result<void> check_replayed();
+  /// Does what check_program() has left out. After an error, the store applies nothing. Thread: apply.
+  [[nodiscard]] Result<void> verify_rows();
+  /// Thread: any, for these two.
+  PassProgress& pass() const { return pass_; }
+  /// Says how far a pending pass is.
+  std::optional<Error> unverified() const;
   /// Whether the command was registered by Commands::add_removing().
   bool removes(std::string_view command, unsigned version) const;
   /// What the log says about members, as of the last commit. Returns the same object until something changes.
@@ -320,6 +329,7 @@ class Store {
   /// An error if this store can no longer be changed.
   Result<void> check_usable() const;
   std::unique_ptr<Parts> parts_;
+  mutable PassProgress pass_;
 };
 
 /// True on the apply thread while it runs a command, of any database of this process.

@@ -9,3 +9,5 @@ test('shortage', executable('test_shortage', 'shortage_test.cpp', link_args: '-W
   suite: 'process', timeout: 120)
 test('waiting_calls', executable('test_waiting_calls', 'call_metrics_test.cpp', 'waiting_calls_test.cpp',
   cpp_args: coroutine_args, dependencies: [db_dep, test_dep]), suite: ['unit', 'threads'], timeout: 180)
+test('verifying', executable('test_verifying', 'verifying_test.cpp', dependencies: [db_dep, test_dep]),
+  suite: ['unit', 'threads'], timeout: 300)

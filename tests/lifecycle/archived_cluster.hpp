@@ -3,9 +3,7 @@
 
 #include <array>
 #include <filesystem>
-#include <functional>
 #include <memory>
-#include <utility>
 
 #include "flotilla/model/consumers.hpp"
 #include "lifecycle/world.hpp"
@@ -52,11 +50,7 @@ class ArchivedMember final : public testing::Machine {
 
 class ArchivedCluster {
  public:
-  /// Registers further tables and commands for a member that starts.
-  using AddProgram = std::function<void(Commands&, std::size_t member)>;
-
-  ArchivedCluster(std::uint64_t seed, testing::MachineOptions options, AddProgram add_program)
-      : scheduler(seed), add_program_(std::move(add_program)) {
+  ArchivedCluster(std::uint64_t seed, testing::MachineOptions options) : scheduler(seed) {
     options.cluster = {"10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000"};
     options.plain_text = true;
     for (std::size_t at = 0; at < member_count; ++at) {
@@ -110,7 +104,6 @@ class ArchivedCluster {
       if (members.at(at)->running()) continue;
       Commands own = commands;
       own.add(programs.at(at));
-      add_program_(own, at);
       ArchivedMember::require(members.at(at)->start(own));
     }
     call("ping", {});
@@ -151,7 +144,6 @@ class ArchivedCluster {
   std::array<Commands, member_count> programs;  ///< what each member has besides, from its next start on
 
  private:
-  AddProgram add_program_;
   std::uint64_t requests_ = 0;
 };
 

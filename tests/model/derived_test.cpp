@@ -79,7 +79,8 @@ TEST_CASE("a difference that an earlier release may have left is reported, and p
     std::string log;
     state::OwnProgram own(program, [&](LogLevel, std::string_view line) { log += line; });
     own.resume(self, false);
-    REQUIRE_OK(own.check_checkpoint({db.txn(), nodes, {}}));
+    state::PassProgress progress;
+    REQUIRE_OK(own.check_checkpoint({db.txn(), nodes, {}, progress}));
     CHECK(log.find("for the row 6000. DB::migrate() builds it again") != std::string::npos);
     own.add_to(nodes.shapes[self]);
   }

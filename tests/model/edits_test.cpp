@@ -96,6 +96,19 @@ TEST_CASE("edits keep every row through a rolling upgrade, and added fields get 
   CHECK(db.plan().empty());
 }
 
+TEST_CASE("once all voters have an added field, a write that sets it waits for the migration") {
+  constexpr auto kicked = jobs<Added>(model::added<"kicks">);
+  constexpr Command<void()> kick{"kick"};
+  Life db(program(jobs<First>()), 3);
+  REQUIRE_OK(db.call(0, put, 1, "old", 10));
+  db.upgrade(program(kicked).add(kick, [=](WriteTxn& txn) { kicked(txn).update(1, [](Added& job) { ++job.kicks; }); }));
+  CHECK_SAYS(db.call(1, kick), "cannot hold all of its fields");
+  REQUIRE_OK(db.call(1, put, 2, "default", 10));
+  REQUIRE_OK(db.migrate(0));
+  REQUIRE_OK(db.call(1, kick));
+  CHECK(kicked(db.txn(1)).at(1).kicks == 8);
+}
+
 TEST_CASE("the error for an undeclared change prints the edits") {
   Life db(program(jobs<First>()));
   REQUIRE_OK(db.call(0, put, 1, "old", 10));

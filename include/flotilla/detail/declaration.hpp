@@ -64,6 +64,7 @@ struct FormatDeclaration {
   bool is_lossy = false;
   std::string row_meaning = {};                          ///< `row_type` with notes; see meaning_text()
   std::function<bool(std::string_view row)> loses = {};  ///< whether `convert` discards something of this row
+  bool is_edit = false;                                  ///< it comes from model/edits.hpp
 };
 
 /// The field that one part of an index or a total reads unchanged.

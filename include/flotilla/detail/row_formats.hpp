@@ -77,6 +77,7 @@ class RowFormats {
         return encode_value(Type<I - 1>(layout.down(layout.up(old)))) != encode_value(old);
       };
       formats.back().is_lossy = std::get<I - 1>(layouts_).is_lossy;
+      formats.back().is_edit = HasFieldTuple<Type<I - 1>>;
     }
     if constexpr (I < newest) describe<I + 1>(formats);
   }

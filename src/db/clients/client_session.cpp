@@ -414,6 +414,7 @@ void ClientSession::greet(const Request& request) {
   if (status.cannot_forward) greeting.obstacle = status.cannot_forward->message();
   if (status.log_waiting >= hanging_write) greeting.obstacle = "its disk does not finish a write";
   if (status.unwritten != Unwritten::nothing) greeting.obstacle = status.refusing->message();
+  if (const auto unverified = db_.unverified()) greeting.obstacle = unverified->message();
   if (status.fenced) greeting.obstacle = status.diverged->message();
   if (!greeting.obstacle.empty()) greeting.has_leader = false;  // its calls would time out, so clients prefer others
   // The log's time follows the median of the members' clocks, but it never goes back.

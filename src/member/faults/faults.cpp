@@ -6,6 +6,7 @@
 
 #include "base/log_sink.hpp"
 #include "datadir/plan.hpp"
+#include "member/faults/verifying.hpp"
 #include "services/farewell.hpp"
 
 namespace flotilla::member {
@@ -44,6 +45,23 @@ void Faults::start() {
   // No link is up yet, so the other members learn of the fence as soon as they connect.
   if (context_.peers.consensus) context_.peers.consensus->tell_condition(std::nullopt, healing_.reason().has_value());
   parts_.reporting.announcer().diverged(diverged());
+  if (context_.data_dir.store().pass().is_pending) driver_.core().set_reluctant(true);
+  verify_rows(context_, [this](const Result<void>& fits) { verified(fits); });
+}
+
+void Faults::verified(const Result<void>& fits) {
+  if (has_stopped()) return;
+  if (!fits) return fail_stop(fits.error());
+  parts_.requests.register_session();
+  if (!context_.data_dir.store().pass().is_pending.exchange(false)) return;
+  driver_.core().set_reluctant(healing_.reason().has_value());
+  driver_.schedule();
+}
+
+void Faults::stop() {
+  healing_.stop();
+  state::PassProgress& pass = context_.data_dir.store().pass();
+  pass.is_cancelled = pass.is_pending.load();
 }
 
 void Faults::begin_turn() {

@@ -33,7 +33,8 @@ class Faults {
   /// `stop_member` stops all parts, with the error that requests get from then on.
   Faults(const Context& context, Parts parts, std::function<void(const Error&)> stop_member);
 
-  /// Fences this member if its start has found that it needs a copy of the database.
+  /// Fences this member if its start has found that it needs a copy of the database. Registers its session once the program is
+  /// known to fit the data.
   void start();
   /// Stops if the core has found that this member or its cluster has lost entries.
   void begin_turn();
@@ -42,7 +43,7 @@ class Faults {
   void tick();
   /// Stops if the last measurement has found that files are lost.
   void check_files();
-  void stop() { healing_.stop(); }
+  void stop();
   void report(Status& status) const;
   Storage::Trouble trouble() const { return {healing_.trouble(), healing_.needs_log(), space_watch_.is_disk_full()}; }
 
@@ -63,6 +64,7 @@ class Faults {
  private:
   bool has_stopped() const { return driver_.has_stopped(); }
   std::optional<Error> diverged() const;
+  void verified(const Result<void>& fits);
   void check_runs();
   void save_lost_files_soon();
 

@@ -90,7 +90,7 @@ void Requests::tick(const std::string& why_no_leader, const std::optional<Error>
   reads_.tick(now, leader_known, obstacle, unconfirmed);
   local_reads_.tick(now, leader_known);
   changes_.tick(now, leader_known);
-  log_findings();
+  if (!parts_.store.pass().is_pending) log_findings();
 }
 
 void Requests::register_session() {

@@ -101,12 +101,12 @@ void OwnProgram::warn(const std::string& line) {
 }
 
 /// A member records its session only after this check. So the sessions in the data say which builds have verified it.
-Result<Tolerated> OwnProgram::check_rows(const Data& data, bool is_own_data) {
+Provenance OwnProgram::provenance_in(const Nodes& nodes, bool is_own_data) const {
   Provenance provenance;
   const std::string own_build = build_text(*notes_);
   std::size_t members = 0, writers = 0, same_builds = 0;
-  for (const auto& [id, shapes] : data.nodes.shapes) {
-    if (data.nodes.commands.at(id).empty()) continue;
+  for (const auto& [id, shapes] : nodes.shapes) {
+    if (nodes.commands.at(id).empty()) continue;
     ++members;
     const auto verified = shapes.find(verified_label);
     provenance.is_inherited = provenance.is_inherited || verified == shapes.end();
@@ -121,7 +121,17 @@ Result<Tolerated> OwnProgram::check_rows(const Data& data, bool is_own_data) {
   }
   provenance.is_inherited = provenance.is_inherited || members == 0;
   provenance.is_same_build = writers > 0 && same_builds == writers;
-  auto found = check_program(data.txn, detail::Declarations::of(commands_), provenance, accepts_changes_, log_sink_);
+  return provenance;
+}
+
+std::uint64_t OwnProgram::unverified_rows(const ReadTxn& txn, const Nodes& nodes) const {
+  if (provenance_in(nodes, true).is_same_build) return 0;
+  return rows_to_check(txn, detail::Declarations::of(commands_));
+}
+
+Result<Tolerated> OwnProgram::check_rows(const Data& data, bool is_own_data) {
+  auto found = check_program(data.txn, detail::Declarations::of(commands_), provenance_in(data.nodes, is_own_data),
+                             {accepts_changes_, log_sink_, data.progress});
   if (!found) return found;
   for (const std::string& line : found->warnings) warn(line);
   return found;
@@ -162,7 +172,7 @@ Result<void> OwnProgram::check_snapshot(const Data& data) {
                     layout.second, layout.first)));
   }
   for (const auto& layout : retyping_layouts(data.txn, detail::Declarations::of(commands_))) {
-    if (notes_->losing.contains(layout) || losing_in(data.nodes).contains(layout)) continue;
+    if (notes_->losing.contains(layout) || provenance_in(data.nodes, false).were_losing.contains(layout)) continue;
     return fail(incompatibility_error(
         fmt::format("it has other types for the empty table {}. Start the previous program here until it has caught up",
                     layout.first)));

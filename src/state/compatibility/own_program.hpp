@@ -24,6 +24,7 @@ class OwnProgram {
     const ReadTxn& txn;
     const Nodes& nodes;
     const raft::Configuration& members;
+    PassProgress& progress;
   };
   /// What the other members have recorded about their programs.
   struct Others {
@@ -44,6 +45,8 @@ class OwnProgram {
   /// Adds notes() to the shapes of a session, and the build if it has verified the data.
   void add_to(Shapes& shapes) const;
   Others others(const std::shared_ptr<const Nodes>& nodes) const;
+  /// Returns how many rows check_checkpoint() must read because this build is new.
+  std::uint64_t unverified_rows(const ReadTxn& txn, const Nodes& nodes) const;
 
   // Each check fails with version_unsupported if the program must not run on this data.
 
@@ -54,6 +57,7 @@ class OwnProgram {
 
  private:
   Others others_in(const Nodes& nodes) const;
+  Provenance provenance_in(const Nodes& nodes, bool is_own_data) const;
   Result<Tolerated> check_rows(const Data& data, bool is_own_data);
   Result<void> check_semantics(const Data& data, bool is_own_data);
   void warn(const std::string& line);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <span>
 
 #include <fmt/format.h>
 
@@ -134,17 +135,19 @@ void refuse_lost_value(detail::WriteTxnState& command, std::string_view table, c
   const auto& declared = *find_table(detail::Declarations::of(*command.program().commands), table);
   const auto* const format =
       stored == nullptr ? &declared.formats.front() : find_format(declared, stored->format.layout);
-  // A lossy layout is meant to change values.
-  if (std::any_of(format + 1, &declared.formats.back() + 1, [](const auto& later) { return later.is_lossy; })) return;
+  const auto refuse = [&](std::string_view what) {
+    command.came_too_early();
+    throw not_ready_error(table, {},
+                          fmt::format("the row {} of {} is still stored in a layout that {}. Call DB::migrate()",
+                                      key_text(declared.key_type, written.first), table, what));
+  };
+  const std::span pending(format + 1, &declared.formats.back() + 1);
+  // Programs with layouts may rely on losing a new field, and a lossy layout is meant to change values.
+  if (std::ranges::all_of(pending, &detail::FormatDeclaration::is_edit)) refuse("cannot hold all of its fields");
+  if (std::ranges::any_of(pending, &detail::FormatDeclaration::is_lossy)) return;
   const auto own = TypeTree::parse(declared.formats.back().row_meaning), old = TypeTree::parse(format->row_meaning);
   const auto field = own && old ? encoding::lost_field(*own, *old, written.second, kept) : std::nullopt;
-  if (!field) return;
-  command.came_too_early();
-  throw not_ready_error(
-      table, {},
-      fmt::format("the row {} of {} is still stored in a layout that would change {}. Call DB::migrate()",
-                  key_text(declared.key_type, written.first), table,
-                  field->empty() ? "its value" : "the field " + *field));
+  if (field) refuse(field->empty() ? "would change its value" : "would change the field " + *field);
 }
 
 }  // namespace flotilla::state

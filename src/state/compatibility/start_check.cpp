@@ -11,6 +11,7 @@
 #include "encoding/lost_field.hpp"
 #include "encoding/meaning.hpp"
 #include "encoding/type_tree.hpp"
+#include "state/compatibility/retyping.hpp"
 #include "state/compatibility/table_pass.hpp"
 #include "state/compatibility/type_check.hpp"
 #include "state/compatibility/verify.hpp"
@@ -25,6 +26,7 @@ namespace {
 // One build may choose its functions at run time, as tests do. So each start verifies the tables for which that is cheap.
 constexpr std::uint64_t cheap_table_rows = 5000;
 constexpr std::uint64_t cheap_table_bytes = 4U << 20;
+constexpr std::uint64_t rows_between_checks = 1000;
 constexpr std::uint64_t rows_between_reports = 1'000'000;
 
 constexpr std::string_view edited_index_advice =
@@ -36,6 +38,30 @@ constexpr std::string_view edited_rule_advice =
 
 using Finding = std::optional<std::string>;
 
+/// Whether a layout for which `matches` is true has not converted all rows yet.
+template <class Is>
+bool awaits_layout(const detail::TableDeclaration& table, const StoredTable& stored, const Is& matches) {
+  return std::ranges::any_of(table.formats, [&](const detail::FormatDeclaration& format) {
+    const bool is_done = stored.offers(format.layout) && !(stored.previous && stored.format.layout == format.layout);
+    return format.convert && !is_done && std::invoke(matches, format);
+  });
+}
+
+bool converts_rows(const detail::Declarations& program, const detail::TableDeclaration& table,
+                   const StoredTable& stored) {
+  return converts_keys(program, table.name) || awaits_layout(table, stored, [](const auto&) { return true; });
+}
+
+bool has_derived_data(const StoredTable& stored) {
+  return !stored.indexes.empty() || !stored.rules().empty();
+}
+
+const StoredTable& stored_or_unrecorded(const StoredSchema* schema, std::string_view table) {
+  static const StoredTable unrecorded;
+  const KnownTable* const known = schema != nullptr ? schema->find(table) : nullptr;
+  return known == nullptr ? unrecorded : known->stored;
+}
+
 /// Checks the declaration of one table.
 class TableStartCheck {
  public:
@@ -43,8 +69,7 @@ class TableStartCheck {
     const ReadTxn& txn;
     const detail::Declarations& program;
     const Provenance& provenance;
-    bool accepts_changes;
-    const LogSink& log;
+    const CheckSettings& settings;
     Tolerated& tolerated;
   };
   TableStartCheck(const Context& context, const detail::TableDeclaration& table, const StoredTable& stored)
@@ -52,9 +77,8 @@ class TableStartCheck {
 
   /// Returns why the program must not start.
   Finding run() {
-    const bool converts =
-        converts_keys(context_.program, table_.name) || awaits_layout([](const auto&) { return true; });
-    if (!converts && stored_.indexes.empty() && stored_.rules().empty()) return std::nullopt;
+    const bool converts = converts_rows(context_.program, table_, stored_);
+    if (!converts && !has_derived_data(stored_)) return std::nullopt;
     TablePass pass(txn_, table_, stored_);
     const Table rows = txn_.table(table_.name);
     const bool is_read = needs_pass(rows);
@@ -69,23 +93,13 @@ class TableStartCheck {
   }
 
  private:
-  /// Whether a layout for which `matches` is true has not converted all rows yet.
-  template <class Is>
-  bool awaits_layout(const Is& matches) const {
-    return std::ranges::any_of(table_.formats, [&](const detail::FormatDeclaration& format) {
-      const bool is_done =
-          stored_.offers(format.layout) && !(stored_.previous && stored_.format.layout == format.layout);
-      return format.convert && !is_done && std::invoke(matches, format);
-    });
-  }
-
   /// Each start must tell the other members which layouts lose data, and which dropped indexes it cannot maintain.
   bool needs_pass(const Table& rows) const {
     const auto is_dropped = [this](const detail::IndexDeclaration& index) {
       return (index.is_dropped || table_.is_dropped) && index.add_keys && stored_.offers(index.name);
     };
-    if (!context_.provenance.is_same_build || context_.accepts_changes ||
-        awaits_layout(&detail::FormatDeclaration::is_lossy) || std::ranges::any_of(table_.indexes, is_dropped))
+    if (!context_.provenance.is_same_build || context_.settings.accepts_changes ||
+        awaits_layout(table_, stored_, &detail::FormatDeclaration::is_lossy) || std::ranges::any_of(table_.indexes, is_dropped))
       return true;
     if (rows.size() > cheap_table_rows) return false;
     std::uint64_t bytes = 0;
@@ -98,8 +112,11 @@ class TableStartCheck {
     for (const auto [key, row] : rows.all()) {
       if (Finding loss = converts ? refused_loss({key, row}) : std::nullopt) return loss;
       pass.add_row(key, row);
-      if (++count % rows_between_reports != 0) continue;
-      log_line(context_.log, LogLevel::info, "this build has verified {} of the {} rows of {}", count, rows.size(),
+      if (++count % rows_between_checks != 0) continue;
+      context_.settings.progress.verified_rows += rows_between_checks;
+      if (context_.settings.progress.is_cancelled) return "cancelled";
+      if (count % rows_between_reports != 0) continue;
+      log_line(context_.settings.log, LogLevel::info, "this build has verified {} of the {} rows of {}", count, rows.size(),
                table_.name);
     }
     return std::nullopt;
@@ -180,7 +197,7 @@ class TableStartCheck {
     // A write that leaves the converted keys as they are does not remove the stored ones.
     for (const auto& layout : context_.provenance.were_losing) {
       const auto is_it = [&](const auto& format) { return format.is_lossy && format.layout == layout.second; };
-      if (layout.first == table_.name && awaits_layout(is_it)) tolerated_.losing.insert(layout);
+      if (layout.first == table_.name && awaits_layout(table_, stored_, is_it)) tolerated_.losing.insert(layout);
     }
     const bool is_known = schema.findings().has_index(table_.name, index.name) ||
                           schema.notes().comparisons.contains(table_.name) ||
@@ -210,7 +227,7 @@ class TableStartCheck {
 
   /// `is_known`: a migration will already repair the difference. Only one that `is_in_rows` can be inherited.
   bool tolerates(bool is_known, bool is_in_rows) {
-    if (is_known || context_.accepts_changes) return true;
+    if (is_known || context_.settings.accepts_changes) return true;
     if (!is_in_rows || !context_.provenance.is_inherited) return false;
     return tolerated_.has_inherited = true;
   }
@@ -225,18 +242,28 @@ class TableStartCheck {
 
 }  // namespace
 
+std::uint64_t rows_to_check(const ReadTxn& txn, const detail::Declarations& program) {
+  std::uint64_t rows = 0;
+  for (const auto& [name, table] : program.tables) {
+    const StoredTable& stored = stored_or_unrecorded(stored_schema_of(txn), name);
+    if (has_derived_data(stored) || converts_rows(program, *table, stored)) rows += txn.table(name).size();
+  }
+  return rows;
+}
+
 Result<Tolerated> check_program(const ReadTxn& txn, const detail::Declarations& program, const Provenance& provenance,
-                                bool accepts_changes, const LogSink& log) {
+                                const CheckSettings& settings) {
   const auto schema = exact_schema(txn);
   if (!schema) return fail(schema.error());
-  if (auto compatible = check_compatible(program, schema->get()); !compatible) return fail(compatible.error());
+  const TableNames retyped = retyped_tables(txn, program);
+  if (auto compatible = check_compatible(program, schema->get(), retyped); !compatible) return fail(compatible.error());
   Tolerated tolerated;
-  const TableStartCheck::Context context{txn, program, provenance, accepts_changes, log, tolerated};
-  const StoredTable unrecorded;
+  const TableStartCheck::Context context{txn, program, provenance, settings, tolerated};
   Finding refusal;
   for (const auto& [name, table] : program.tables) {
-    const KnownTable* const known = *schema ? (*schema)->find(name) : nullptr;
-    if (!refusal) refusal = TableStartCheck(context, *table, known == nullptr ? unrecorded : known->stored).run();
+    if (retyped.contains(name)) continue;
+    if (!refusal) refusal = TableStartCheck(context, *table, stored_or_unrecorded(schema->get(), name)).run();
+    if (settings.progress.is_cancelled) return fail(Errc::shutting_down, "the member was closed while it verified its rows");
     if (txn.error()) return fail(*txn.error());
   }
   if (!refusal && !tolerated.has_inherited) return tolerated;

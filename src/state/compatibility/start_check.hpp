@@ -3,6 +3,7 @@
 // proof only once on each member.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -10,6 +11,7 @@
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
 #include "flotilla/txn.hpp"
+#include "state/compatibility/pass_progress.hpp"
 #include "state/values/logged_findings.hpp"
 
 namespace flotilla::state {
@@ -32,8 +34,16 @@ struct Tolerated {
   bool has_inherited = false;         ///< some would have prevented the start, but for Provenance::is_inherited
 };
 
-/// Logs its progress in large tables. Errors: version_unsupported; damaged, if that is why something differs.
+struct CheckSettings {
+  bool accepts_changes;  ///< see Options::accept_changed_schema
+  const LogSink& log;
+  PassProgress& progress;
+};
+
+/// Returns how many rows check_program() reads for a new build.
+std::uint64_t rows_to_check(const ReadTxn& txn, const detail::Declarations& program);
+/// Errors: version_unsupported; damaged, if that is why something differs; shutting_down, if it was cancelled.
 [[nodiscard]] Result<Tolerated> check_program(const ReadTxn& txn, const detail::Declarations& program,
-                                              const Provenance& provenance, bool accepts_changes, const LogSink& log);
+                                              const Provenance& provenance, const CheckSettings& settings);
 
 }  // namespace flotilla::state

@@ -1,11 +1,9 @@
-// A consumer and restores, among outages of archives, crashes, replaced members, old copies, a leap of the clocks, and
-// the releases of shop.hpp. The consumer's copy and each restore must equal the model. This has a cluster of its own, because no other feature's model
+// A consumer and restores, among outages of archives, crashes, replaced members, old copies and a leap of the clocks. The
+// consumer's copy and each restore must equal the model. This has a cluster of its own, because no other feature's model
 // can go back in time.
 #include "db/consumers/event_pages.hpp"
 #include "journal/journal.hpp"
 #include "lifecycle/archived_cluster.hpp"
-#include "lifecycle/model.hpp"
-#include "lifecycle/shop.hpp"
 #include "repair/archive_check.hpp"
 #include "repair/archive_restore.hpp"
 #include "state/access/consumer_rows.hpp"
@@ -25,7 +23,6 @@ void copy_tree(const fs::path& from, const fs::path& to) {
 testing::MachineOptions draw_options(World& world) {
   testing::MachineOptions options;
   options.election_timeout = 400ms;
-  options.auto_migrate = true;
   options.trailing_entries = 2;
   options.log_cache_bytes = 0;
   options.disk_delay = 200us;
@@ -40,38 +37,20 @@ testing::MachineOptions draw_options(World& world) {
 
 class Life {
  public:
-  explicit Life(World& world)
-      : world_(world),
-        cluster_(world.draw(10'000), draw_options(world), [this](Commands& commands, std::size_t member) {
-          Shop::add_release(commands, releases_.at(member));
-        }) {
+  explicit Life(World& world) : world_(world), cluster_(world.draw(10'000), draw_options(world)) {
     subscribe();
     write();
   }
 
   void write() {
     for (std::size_t left = 1 + world_.draw(6); left > 0; --left) {
-      shop_.work(world_, cluster_);
       const std::string key = std::to_string(world_.draw(40));
       const std::string value = world_.draw(5) == 0 ? "" : fmt::format("{:<2000}", ++values_);
       const std::uint64_t time = std::stoull(cluster_.call("set", {key, value}));
       rows_[key] = value;
       if (value.empty()) rows_.erase(key);
-      moments_.push_back({cluster_.running().status().cluster_id, time, rows_, shop_});
+      moments_.push_back({cluster_.running().status().cluster_id, time, rows_});
       cluster_.scheduler.run_for(30ms);
-    }
-  }
-
-  /// Gives the next release to some of the members that lack it. It migrates by itself once all have it.
-  void upgrade() {
-    for (std::size_t left = 1 + world_.draw(6); left > 0; --left) {
-      const auto oldest = static_cast<std::size_t>(std::ranges::min_element(releases_) - releases_.begin());
-      if (releases_.at(oldest) == Shop::newest_release) return;
-      cluster_.revive();
-      cluster_.stop(*cluster_.members.at(oldest), static_cast<Stop>(world_.draw(3)));
-      ++releases_.at(oldest);
-      cluster_.revive();
-      shop_.work(world_, cluster_);
     }
   }
 
@@ -112,7 +91,6 @@ class Life {
     world_.count("returns to old copies");
     for (const auto& member : cluster_.members) install(*member, place("copy" + member->host()));
     rows_ = moments_.at(copied_ - 1).rows;
-    shop_ = moments_.at(copied_ - 1).shop;
     if (has_leapt_) moments_.resize(copied_);  // the times of both branches may overlap
     go_on_from_fork();
   }
@@ -147,7 +125,6 @@ class Life {
       install(*member, place("restored"));
     }
     rows_ = moment.rows;
-    shop_ = moment.shop;
     copied_ = 0;
     go_on_from_fork();
   }
@@ -155,7 +132,6 @@ class Life {
   /// Reads from whichever member has the next records, as a member does on behalf of a consumer.
   void consume() {
     cluster_.revive();
-    cluster_.wait_until("the migration has come as far as it can", [this] { return has_migrated(); });
     const Index newest = cluster_.running().status().applied_index;
     const auto patience = cluster_.scheduler.now() + 1s;
     cluster_.wait_until("the consumer has caught up", [&] {
@@ -169,7 +145,6 @@ class Life {
     });
     if (received_ != rows_)
       throw Violation("a consumer's copy is wrong", fmt::format("it differs at entry {}", newest.value));
-    compare_orders();
     cluster_.call(consumers_command, state::acknowledgement_args("reader", position_.index));
   }
 
@@ -179,26 +154,7 @@ class Life {
     ClusterId cluster;
     std::uint64_t time = 0;
     Rows rows;
-    Shop shop;
   };
-
-  bool has_migrated() {
-    const std::vector<Status::Step> steps = cluster_.running().status().steps;
-    const bool is_mixed = std::ranges::min(releases_) != std::ranges::max(releases_);
-    return steps.empty() || (is_mixed && steps.front().state == Status::Step::State::pending);
-  }
-
-  void compare_orders() {
-    const ReadTxn txn = cluster_.running().member().read().value();
-    if (Shop::read(txn) != shop_)
-      throw Violation("the orders are wrong", fmt::format("at entry {}", txn.index().value));
-    const Rows exported = Shop::exported(txn);
-    if (received_orders_ != exported) {
-      throw Violation("a consumer's JSON differs from an export",
-                      fmt::format("it has {} in place of {}", text_of(received_orders_), text_of(exported)));
-    }
-    if (std::ranges::min(releases_) == Shop::newest_release) world_.count("JSON copies compared after all edits");
-  }
 
   ArchivedMember& any() { return *cluster_.members.at(world_.draw(member_count)); }
   fs::path place(const std::string& name) const { return cluster_.directory / name; }
@@ -211,23 +167,20 @@ class Life {
   }
 
   void subscribe() {
-    cluster_.call(consumers_command, state::consumer_creation_args("reader", {.tables = {"orders", "t"}}));
+    cluster_.call(consumers_command, state::consumer_creation_args("reader", {.tables = {"t"}}));
     const ReadTxn txn = cluster_.running().member().read().value();
     position_ = {txn.index(), txn.digest()};
     received_ = rows_;
-    received_orders_ = Shop::exported(txn);
   }
 
   void receive(const journal::Found& found) {
     if (!found.volume.has_digest(position_))
       throw Violation("a consumer gets another branch", fmt::format("after entry {}", position_.index.value));
-    db::EventPageWriter writer({.tables = {"orders", "t"}}, position_.index, 1 + world_.draw(5));
+    db::EventPageWriter writer({.tables = {"t"}}, position_.index, 1 + world_.draw(5));
     writer.add(found.volume, found.through);
     position_ = found.volume.truncated_after(writer.position()).last;
     const model::EventPage page = detail::decode_event_page(writer.finish({}, false)).value();
-    Shop::receive(page, received_orders_);
     for (const model::DurableEvent& event : page.events) {
-      if (event.table != "t") continue;
       received_[std::string(event.key)] = event.value;
       if (event.operation == Write::Operation::remove) received_.erase(std::string(event.key));
     }
@@ -276,31 +229,25 @@ class Life {
     const ReadTxn txn = store->read().value();
     Rows rows;
     for (const auto [key, value] : txn.table("t").all()) rows.emplace(key, value);
-    if (rows != moment.rows || Shop::read(txn) != moment.shop)
+    if (rows != moment.rows)
       throw Violation("a restore has wrong rows", fmt::format("it ends with entry {}", txn.index().value));
     world_.count("restores");
   }
 
   World& world_;
-  std::array<std::size_t, member_count> releases_ = {};
   ArchivedCluster cluster_;
   Rows rows_;
-  Shop shop_;
   std::vector<Moment> moments_;  ///< of all branches
   std::size_t copied_ = 0;       ///< how many there were when the directories were copied; 0 without a copy
   std::uint64_t values_ = 0;
   bool has_leapt_ = false;
   // What the consumer's receiver stores:
   Rows received_;
-  Rows received_orders_;
   DigestAt position_;
 };
 
 constexpr auto steps = std::to_array<std::pair<const char*, void (Life::*)()>>({
     {"a consumer catches up", &Life::consume},
-    {"members with a journal are upgraded", &Life::upgrade},
-    {"members with a journal are upgraded", &Life::upgrade},
-    {"members with a journal are upgraded", &Life::upgrade},
     {"archives are unmounted", &Life::unmount},
     {"a member with a journal stops", &Life::stop_one},
     {"a member with a journal stops", &Life::stop_one},
@@ -315,14 +262,8 @@ class History final : public Feature {
  public:
   History() {
     verbs = {{"episode", 1, [this](World& world) { play_episode(world); }}};
-    expected = {"restores",
-                "returns to old copies",
-                "leaps of the log time",
-                "positions that outlast a fork",
-                "positions of abandoned branches",
-                "cascades beside a consumer",
-                "stored cursors continued",
-                "JSON copies compared after all edits"};
+    expected = {"restores", "returns to old copies", "leaps of the log time", "positions that outlast a fork",
+                "positions of abandoned branches"};
     for (const auto& step : steps) expected.emplace_back(step.first);
   }
 

@@ -1,4 +1,4 @@
-// A shop is renamed, gets finer prices and wider keys, while a consumer copies it, a job pages through it with a stored
+// A shop is renamed, gets finer prices, wider keys and a new field, while a consumer copies it, a job pages through it with a stored
 // cursor, and erasures cascade. The cluster is also restored to earlier moments, which may lie in the middle of a step.
 // The consumer's JSON must equal an export. This has a cluster of its own, because its model can go back in time.
 #include <set>
@@ -23,10 +23,7 @@ namespace fs = std::filesystem;
 enum class State : std::uint8_t { open, paid };
 
 /// It has each type with a note or a text of its own.
-template <class Key, unsigned Scale>
-struct Order {
-  Key customer = 0;
-  model::Decimal<Scale> price;
+struct Details {
   std::map<std::string, std::optional<model::Decimal<3>>> weights = {{"gross", model::Decimal<3>::from_units(1500)}};
   model::Uuid id = model::Uuid({1, 2, 3});
   State state = State::paid;
@@ -34,6 +31,18 @@ struct Order {
   std::chrono::year_month_day day = std::chrono::year(2020) / 2 / 29;
   std::chrono::sys_seconds time = std::chrono::sys_seconds(86'400s);
   std::chrono::minutes term = 90min;
+};
+template <unsigned Scale>
+struct Order {
+  int customer = 0;
+  model::Decimal<Scale> price;
+  Details details = {};
+};
+struct Wider {
+  std::int64_t customer = 0;
+  model::Decimal<4> price;
+  model::Decimal<2> fee = model::Decimal<2>::from_units(250);
+  Details details = {};
 };
 
 constexpr Command<std::int64_t(int, int, int)> place{"place"};  ///< an order, its customer and cents; returns the time
@@ -79,9 +88,8 @@ Release release_of(const Customers& customers, const Orders& orders) {
 
 /// Each release can migrate the data of all earlier ones.
 std::vector<Release> all_releases() {
-  using First = Order<int, 2>;
-  using Finer = Order<int, 4>;
-  using Wider = Order<std::int64_t, 4>;
+  using First = Order<2>;
+  using Finer = Order<4>;
   constexpr auto customers = model::table<int, model::Decimal<2>>("customers");
   constexpr auto clients = model::table<std::int64_t, model::Decimal<2>>("clients", model::was<int>("customers"));
   const auto of = [&](auto customer) { return model::reference("of", customers, customer).cascade(); };
@@ -99,7 +107,7 @@ std::vector<Release> all_releases() {
       release_of(customers, model::table<int, First>("sales", renamed, of(&First::customer))),
       release_of(customers, model::table<int, Finer>("sales", renamed, finer, of(&Finer::customer))),
       release_of(clients, model::table<int, Wider>(
-                              "sales", renamed, finer, model::layout<Finer, Wider>("wider"),
+                              "sales", renamed, finer, model::widened<"customer", int>, model::added<"fee">,
                               model::reference("of_client", clients, &Wider::customer).cascade(),
                               model::dropped(of([](const Wider& row) { return static_cast<int>(row.customer); }))))};
 }
