@@ -71,7 +71,7 @@ TEST_CASE_FIXTURE(Upgrade, "a member that verifies its rows votes and stores ent
   const Index applied = status().applied_index;
   cluster.stop(1);
   auto filled = cluster[0].command(fill(row_count, row_count + 1));
-  eventually([&] { return cluster[0].is_leader() && status().commit_index > applied.next(); });
+  eventually([&] { return cluster[0].is_leader() && status().commit_index > applied; });
   CHECK(status().applied_index == applied);
   const auto counted = connect().value().query(count(), {.consistency = Consistency::local});
   REQUIRE(!counted);

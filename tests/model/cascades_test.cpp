@@ -37,7 +37,7 @@ TEST_CASE("a cascade that is too large fails with its count, and one that just f
   });
   Life db(commands);
   REQUIRE_OK(db.call(0, fill, 1, rows));
-  constexpr int needed = rows * (256 + 4 + 256 + 8);
+  constexpr int needed = rows * (256 + 4 + 256 + 10);
   CHECK_SAYS(db.call(0, erase, 1, needed - 1024), "would cascade to 60000 rows (60000 of children)");
   CHECK(children(db.txn()).size() == rows);
   REQUIRE_OK(db.call(0, erase, 1, needed + 1024));

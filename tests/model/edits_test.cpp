@@ -122,7 +122,8 @@ TEST_CASE("the error for an undeclared change prints the edits") {
              R"(`model::removed<"priority", std::int32_t, 2>, model::widened<"size", std::int32_t>, )"
              R"(model::moved<"tube", 1>, model::added<"kicks">, model::added<"owner">`)");
   CHECK_SAYS(refusal(program(jobs<All>())), "If you have renamed a field");
-  CHECK_SAYS(refusal(program(jobs<Widened>(model::widened<"size", short>))), "before its layout widened_size");
+  CHECK_SAYS(refusal(program(jobs<Widened>(model::widened<"size", short>))), "correct the former type in the edit");
+  CHECK_SAYS(refusal(program(jobs<All>(model::added<"owner">))), "before its layout added_owner");
   REQUIRE_OK(refusal(program(with_all)));
 }
 

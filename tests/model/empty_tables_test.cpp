@@ -65,6 +65,7 @@ TEST_CASE("an empty table gets another key and row in a rolling upgrade, and sta
   REQUIRE_OK(db.call(1, put, 1, 1));
   CHECK_SAYS(db.call(2, put, 2, 1), "duplicate");  // the index that both programs declare was never off
   CHECK(db.plan().empty());
+  db.close(1);
   db.lose_disk(1);
   REQUIRE_OK(db.start(1));
   REQUIRE_OK(db.settle());

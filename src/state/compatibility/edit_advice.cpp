@@ -163,7 +163,11 @@ std::string advice_on_edits(const detail::TableDeclaration& table, const detail:
       meaning.find("(outer") != std::string_view::npos)
     return std::string(advice_on_layouts);
   EditList edits(table, stored, *old, *own);
-  if (!edits.remove_and_widen(fits)) return std::string(advice_on_layouts);
+  if (!edits.remove_and_widen(fits)) {
+    const bool has_edit = &format != &table.formats.back() && (&format)[1].is_edit;
+    return fmt::format("{}{}", has_edit ? "If you have edited this field, correct the former type in the edit. " : "",
+                       advice_on_layouts);
+  }
   edits.move_and_add();
   return edits.advice(format);
 }

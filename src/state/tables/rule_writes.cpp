@@ -213,10 +213,13 @@ std::size_t RuleEnforcer::least_bytes_to_remove(std::string_view key) const {
   keys->erase(std::unique(keys->begin(), keys->end()), keys->end());
   std::size_t bytes = bytes_per_write + key.size();
   for (const auto& [position, one] : *keys) {
-    if (position < detail::first_rule_position)
-      bytes += bytes_per_write + one.size() + key.size();
-    else if (position != detail::unknown_rule_keys_position)
+    if (position == detail::unknown_rule_keys_position) continue;
+    if (position < detail::first_rule_position) {
+      const auto entry = index_entry(known_.stored.indexes[position].is_unique, one, key);
+      bytes += bytes_per_write + entry.first.size() + entry.second.size();
+    } else if (known_.stored.rules()[position - detail::first_rule_position].kind == RuleKind::total) {
       bytes += bytes_per_write;
+    }
   }
   return bytes;
 }

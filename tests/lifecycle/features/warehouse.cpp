@@ -207,7 +207,7 @@ class Life {
     shop_ = moment.shop;
     next_customer_ = moment.next_customer;
     moments_.clear();
-    cluster_.settle();
+    cluster_.revive();
     if (!steps().empty()) world_.count("shops restored before the end of a migration");
     cluster_.call(consumers_command, state::consumer_removal_args("warehouse"));
     subscribe();
