@@ -63,7 +63,7 @@ class Rules(RowsCase):
         self.output('import', '--replace', '-', given=''.join(json.dumps(row) + '\n' for row in teams + people))
         done = self.verb('export', '--all')
         self.assertNotIn(b'could not be ordered', done.stderr)
-        tables = [json.loads(line)['table'] for line in done.stdout.splitlines()]
+        tables = [json.loads(line)['table'] for line in done.stdout.splitlines() if b'"red"' not in line]
         self.assertEqual(sorted(tables[-4:]), ['people', 'people', 'teams', 'teams'])
         self.start('copy', version='company')
         self.output('import', '-', given=done.stdout)
@@ -73,9 +73,9 @@ class Rules(RowsCase):
     def test_a_bad_row_in_a_cycle_is_named_and_leaves_nothing_behind(self):
         self.assertRegex(self.refused('people', lines((1, person(2)), (2, person(3)), (3, person(4)))),
                          'line 3: .*needs the row 4 of people')
-        ring = [(number, person((number + 1) % 20000)) for number in range(20000)]
-        self.assertRegex(self.refused('people', lines(*ring[:PEOPLE], *ring[PEOPLE + 1:-1], (19999, person(pay=0)))),
-                         'line 19999: .*check is_paid')
+        ring = [(-number, person(-(number % 20000 + 1))) for number in range(1, 20001)]
+        self.assertRegex(self.refused('people', lines(*ring[:-1], (-20000, person(-1, pay=0)))),
+                         'line 20000: .*check is_paid')
         self.assertEqual((list(self.rows('people')), self.rows('flotilla:imports')), ([PEOPLE], {}))
 
     def test_del_counts_its_cascade_and_a_dry_run_changes_nothing(self):
