@@ -6,7 +6,7 @@
 # must have the same data, and each acknowledged command must take effect once.
 # With several older programs, oldest first, the cluster goes through each of them.
 # A git revision is first built in build/upgrade, which takes some minutes. The test itself takes about 15 seconds.
-# With a revision of release 1.1, an application with declared tables is also compiled against both, and migrates in mixed clusters.
+# With a revision of release 1.1 or 1.2, an application with declared tables is also compiled against both, and migrates in mixed clusters.
 # With one of release 1.2, so is a program whose commands crash or differ, and the cluster rolls back after its decisions.
 # The last line says "upgrade: ok" or "upgrade: FAILED".
 #
@@ -22,12 +22,12 @@ build_revision() {
   (cd "$tree" && build "$2" src/cli/flotilla)
 }
 
-# upgrade_schema TREE: runs today's accounts.cpp on the release 1.1 that was built there, and on this build.
+# upgrade_schema TREE SCRIPT: runs today's accounts.cpp on the release that was built there, and on this build.
 upgrade_schema() {
   grep -q accounts.cpp "$1/meson.build" ||
     echo "executable('accounts', '../../../tests/formats/accounts.cpp', dependencies: flotilla_dep)" >>"$1/meson.build"
   (cd "$1" && build quick accounts) && build release tests/formats/accounts &&
-    python3 -B tests/formats/schema_upgrade.py "$1/build/quick/accounts" build/release/tests/formats/accounts
+    python3 -B "tests/formats/$2" "$1/build/quick/accounts" build/release/tests/formats/accounts
 }
 
 # upgrade_answers TREE: runs today's fatal_commands.cpp on the release 1.2 that was built there, and on this build.
@@ -48,7 +48,8 @@ for word in "$@"; do
     commit=$(git rev-parse --quiet --verify "$word^{commit}") || die "\"$word\" is neither a program nor a git revision"
     build_revision "$commit" quick || exit 1
     older=build/upgrade/$commit/build/quick/src/cli/flotilla
-    [[ $("$older" --version) != 'flotilla 1.1.'* ]] || upgrade_schema "build/upgrade/$commit" || { echo "upgrade: FAILED"; exit 1; }
+    [[ $("$older" --version) != 'flotilla 1.1.'* ]] || upgrade_schema "build/upgrade/$commit" schema_upgrade.py || { echo "upgrade: FAILED"; exit 1; }
+    [[ $("$older" --version) != 'flotilla 1.2.'* ]] || upgrade_schema "build/upgrade/$commit" derived_upgrade.py || { echo "upgrade: FAILED"; exit 1; }
     [[ $("$older" --version) != 'flotilla 1.2.'* ]] || upgrade_answers "build/upgrade/$commit" || { echo "upgrade: FAILED"; exit 1; }
   fi
   programs+=("$older")

@@ -1,8 +1,9 @@
-// The program `flotilla` with declared tables, for schema_upgrade.py. It is compiled against each release from 1.1.0 on.
+// The program `flotilla` with declared tables, for schema_upgrade.py and derived_upgrade.py. It is compiled against each release from 1.1.0 on.
 // VERSION in the environment chooses among the programs of one application:
 //   first    has small balances, and two indexes
 //   wider    has large balances, and adds an index by city
 //   dropped  also drops the index by rank
+//   edited   is `wider`, but its index by city has another key for one row
 //   moved    is `wider` with another name for the table, which needs release 1.2
 //   runs     is `wider` with a log-structured index, which needs release 1.2
 //   ruled    is `wider` with a check and a total, which need release 1.2; `unruled` drops them
@@ -18,6 +19,7 @@
 #include "flotilla/model.hpp"
 #include "flotilla/redis.hpp"
 #include "flotilla/replay.hpp"
+#include "flotilla/standard.hpp"
 
 using namespace flotilla;
 
@@ -60,8 +62,8 @@ constexpr Command<void(int, Rank)> appoint{"appoint"};
 constexpr Command<void(std::string)> count_city{"count_city"};
 constexpr Command<void()> tick{"tick"};
 
-template <class Accounts>
-Commands program_with(const Accounts& table) {
+template <class Accounts, class ByCity = decltype(by_city)>
+Commands program_with(const Accounts& table, const ByCity& cities = by_city) {
   using Row = typename Accounts::Value;
   Commands commands;
   commands.add(table, counts);
@@ -79,8 +81,8 @@ Commands program_with(const Accounts& table) {
     txn.schedule_after(std::chrono::seconds(seconds), appoint(id, rank));
   });
   if constexpr (std::is_same_v<Row, Large>) {
-    commands.add(count_city, [&table](WriteTxn& txn, const std::string& city) {
-      counts(txn).put(city, static_cast<int>(table(txn).by(by_city, city).count()));
+    commands.add(count_city, [&table, &cities](WriteTxn& txn, const std::string& city) {
+      counts(txn).put(city, static_cast<int>(table(txn).by(cities, city).count()));
     });
   }
   commands.add(Command<void(std::string)>{"count_soon"},
@@ -94,7 +96,7 @@ Commands program_of(std::string_view version) {
 #if FLOTILLA_VERSION >= 10200
   static constexpr auto moved =
       model::table<int, Large>("customers", model::was("accounts"), widened, by_name, by_rank, by_city);
-  if (version == "moved") return program_with(moved);
+  if (version == "moved") return program_with(moved).add(standard_commands());
   constexpr auto is_covered = model::check("is_covered", [](const Large& row) { return row.balance >= 0; });
   constexpr auto deposits = model::total("deposits", &Large::city).sum(&Large::balance);
   static constexpr auto ruled =
@@ -118,6 +120,10 @@ Commands program_of(std::string_view version) {
     return commands;
   }
 #endif
+  static constexpr auto edited_cities =
+      model::index("by_city", [](const int& id, const Large& row) { return id == 3000 ? "Rome" : row.city; });
+  static constexpr auto edited = model::table<int, Large>("accounts", widened, by_name, by_rank, edited_cities);
+  if (version == "edited") return program_with(edited, edited_cities);
   return version == "first" ? program_with(first) : program_with(version == "dropped" ? dropped : wider);
 }
 
