@@ -249,7 +249,9 @@ Result<Opened> start_again(const Surroundings& surroundings, const Options& opti
   started.store = std::move(*store);
   started.redo_log = open_redo_log(files, options, started.identity);
   started.has_records = !started.redo_log->is_empty() && started.log->last_index() > started.store->applied().index;
-  if (auto fits = started.has_records ? Result<void>() : check_program(started, options, surroundings.deferred_rows_min); !fits)
+  if (auto fits =
+          started.has_records ? Result<void>() : check_program(started, options, surroundings.deferred_rows_min);
+      !fits)
     return fail(fits.error());
 
   const LogContinuity fit =

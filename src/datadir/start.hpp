@@ -22,9 +22,9 @@ struct Surroundings {
   bool prepare_ahead = true;  ///< see log::LogOptions
   /// Where the state::CommandTrace is, if there is one. Its file is mapped, so this cannot be a simulated disk.
   files::FileSystem* trace_files = nullptr;
-  std::uint64_t boot = 0;                 ///< see state::CommandTrace::Origin
-  files::FileSystem* archive = nullptr;   ///< see journal::Journal::Start
-  std::uint64_t wall_clock = UINT64_MAX;  ///< microseconds since the epoch; only a member that will run needs it
+  std::uint64_t boot = 0;                        ///< see state::CommandTrace::Origin
+  files::FileSystem* archive = nullptr;          ///< see journal::Journal::Start
+  std::uint64_t wall_clock = UINT64_MAX;         ///< microseconds since the epoch; only a member that will run needs it
   std::uint64_t deferred_rows_min = UINT64_MAX;  ///< see check_program()
 };
 

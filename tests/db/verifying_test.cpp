@@ -57,7 +57,9 @@ struct Upgrade {
   Upgrade& operator=(const Upgrade&) = delete;
   ~Upgrade() { is_held = is_edited = false; }
 
-  Result<Client> connect() { return Client::open({.addresses = {cluster.options(2).listen}, .only_these = true, .timeout = 1s}); }
+  Result<Client> connect() {
+    return Client::open({.addresses = {cluster.options(2).listen}, .only_these = true, .timeout = 1s});
+  }
   Status status() {
     return connect().and_then([](Client client) { return client.status(); }).value_or(Status());
   }

@@ -278,7 +278,8 @@ TEST_CASE("a step takes over no other data") {
 
 constexpr auto by_mills = model::index("by_mills", [](long mills) { return mills; });
 constexpr auto in_mills = model::layout(
-    "in_mills", [](long cents) { return cents * 10; }, [](long mills) { return mills / 10; }).lossy();
+                              "in_mills", [](long cents) { return cents * 10; }, [](long mills) { return mills / 10; })
+                              .lossy();
 constexpr auto cent_prices =
     model::table<int, long>("prices", model::index("by_mills", [](long cents) { return cents * 10; }));
 constexpr auto mill_prices = model::table<int, long>("prices", in_mills, by_mills);

@@ -141,6 +141,15 @@ TEST_CASE("verify finds a key of an index that no row has") {
              "users.by_tag has a key that this program does not compute");
 }
 
+TEST_CASE("a generic lambda may read its row by value, as released programs do") {
+  Town town;
+  REQUIRE_OK(town.run([](WriteTxn& txn) {
+    std::string seen;
+    const User after = users(txn).update(1, [&](auto user) { seen = user.email; });
+    CHECK(seen == after.email);
+  }));
+}
+
 TEST_CASE("update keeps the indexes right if its function writes the same row") {
   Town town;
   REQUIRE_OK(town.run([](WriteTxn& txn) {

@@ -147,7 +147,7 @@ void refuse_lost_value(detail::WriteTxnState& command, std::string_view table, c
   if (std::ranges::any_of(pending, &detail::FormatDeclaration::is_lossy)) return;
   const auto own = TypeTree::parse(declared.formats.back().row_meaning), old = TypeTree::parse(format->row_meaning);
   const auto field = own && old ? encoding::lost_field(*own, *old, written.second, kept) : std::nullopt;
-  if (field) refuse(field->empty() ? "would change its value" : "would change the field " + *field);
+  if (field.has_value()) refuse(field->empty() ? "would change its value" : "would change the field " + *field);
 }
 
 }  // namespace flotilla::state

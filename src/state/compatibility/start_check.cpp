@@ -99,7 +99,8 @@ class TableStartCheck {
       return (index.is_dropped || table_.is_dropped) && index.add_keys && stored_.offers(index.name);
     };
     if (!context_.provenance.is_same_build || context_.settings.accepts_changes ||
-        awaits_layout(table_, stored_, &detail::FormatDeclaration::is_lossy) || std::ranges::any_of(table_.indexes, is_dropped))
+        awaits_layout(table_, stored_, &detail::FormatDeclaration::is_lossy) ||
+        std::ranges::any_of(table_.indexes, is_dropped))
       return true;
     if (rows.size() > cheap_table_rows) return false;
     std::uint64_t bytes = 0;
@@ -116,8 +117,8 @@ class TableStartCheck {
       context_.settings.progress.verified_rows += rows_between_checks;
       if (context_.settings.progress.is_cancelled) return "cancelled";
       if (count % rows_between_reports != 0) continue;
-      log_line(context_.settings.log, LogLevel::info, "this build has verified {} of the {} rows of {}", count, rows.size(),
-               table_.name);
+      log_line(context_.settings.log, LogLevel::info, "this build has verified {} of the {} rows of {}", count,
+               rows.size(), table_.name);
     }
     return std::nullopt;
   }
@@ -263,7 +264,8 @@ Result<Tolerated> check_program(const ReadTxn& txn, const detail::Declarations& 
   for (const auto& [name, table] : program.tables) {
     if (retyped.contains(name)) continue;
     if (!refusal) refusal = TableStartCheck(context, *table, stored_or_unrecorded(schema->get(), name)).run();
-    if (settings.progress.is_cancelled) return fail(Errc::shutting_down, "the member was closed while it verified its rows");
+    if (settings.progress.is_cancelled)
+      return fail(Errc::shutting_down, "the member was closed while it verified its rows");
     if (txn.error()) return fail(*txn.error());
   }
   if (!refusal && !tolerated.has_inherited) return tolerated;
