@@ -307,6 +307,8 @@ class Corrections(AdminCase):
         self.assertEqual([self.row(member, 'people', f'user{key}')['email'] for key in (0, 1, 2, 999)],
                          ['copied', 'by the old name', 'by the new name', 'not copied'])
         self.assertIn('is now named people', self.refused(member, 'del', 'users', 1))
+        for words in ('watch', 'users'), ('ls', 'users'), ('get', 'users', 1):
+            self.assertIn('people', self.refused(member, *words))
         rows = Path(member.directory).with_suffix('.jsonl')
         rows.write_text('{"key": "1", "value": "late"}\n')
         self.assertIn('under another name', self.refused(member, 'import', 'users', rows))

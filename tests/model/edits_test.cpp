@@ -121,10 +121,35 @@ TEST_CASE("the error for an undeclared change prints the edits") {
   CHECK_SAYS(refusal(program(jobs<All>())),
              R"(`model::removed<"priority", std::int32_t, 2>, model::widened<"size", std::int32_t>, )"
              R"(model::moved<"tube", 1>, model::added<"kicks">, model::added<"owner">`)");
-  CHECK_SAYS(refusal(program(jobs<All>())), "If you have renamed a field");
-  CHECK_SAYS(refusal(program(jobs<Widened>(model::widened<"size", short>))), "correct the former type in the edit");
-  CHECK_SAYS(refusal(program(jobs<All>(model::added<"owner">))), "before its layout added_owner");
+  CHECK_SAYS(refusal(program(jobs<All>())), "If you have renamed priority to kicks");
+  CHECK_SAYS(refusal(program(jobs<Widened>(model::widened<"size", short>))), "Check the names, former types");
+  CHECK_SAYS(refusal(program(jobs<Widened>(model::moved<"tube", 1>))), "before its layout moved_tube");
   REQUIRE_OK(refusal(program(with_all)));
+}
+
+struct Renamed {
+  std::string queue;
+  std::int32_t priority = 0;
+  std::int32_t size = 0;
+  int retries = 7;
+};
+
+TEST_CASE("no error prints a removal as the only way if the field may have been renamed") {
+  Life db(program(jobs<First>()));
+  REQUIRE_OK(db.call(0, put, 1, "old", 10));
+  db.close(0);
+  const auto refusal = [&](const auto& table) { return db.set_program(0, Commands().add(table)), db.start(0); };
+  CHECK_SAYS(refusal(jobs<Renamed>()), R"(If you have renamed tube to queue, add `model::added<"retries">` to)");
+  REQUIRE_OK(refusal(jobs<Renamed>(model::added<"retries">)));
+  REQUIRE_OK(db.migrate(0));
+  CHECK(jobs<Renamed>(model::added<"retries">)(db.txn()).at(1).queue == "old");
+  db.close(0);
+  CHECK_SAYS(refusal(jobs<Added>(model::added<"kicks">)), "it replaces the edit");
+  const Result<void> both = refusal(jobs<Added>(model::layout("added_retries"), model::added<"kicks">));
+  CHECK_SAYS(both, "A field that was only renamed needs no edit");
+  CHECK(both.error().message().find("removed<") == std::string::npos);
+  CHECK_SAYS(refusal(jobs<Renamed>(model::moved<"size", 3>, model::added<"retries">)), "List a new edit last");
+  REQUIRE_OK(refusal(jobs<Renamed>(model::layout("added_retries"))));
 }
 
 TEST_CASE("a second edit of the same kind is printed with a name of its own") {

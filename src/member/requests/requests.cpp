@@ -104,11 +104,11 @@ void Requests::register_session() {
 
 void Requests::log_findings() {
   constexpr Duration patience = std::chrono::seconds(5);
-  if (ended_ || now() < next_findings_) return;
-  const std::optional<state::StepCall> call = parts_.store.unlogged_findings();
-  if (!call) return;
+  const std::optional<state::StepCall> call = ended_ ? std::nullopt : parts_.store.unlogged_findings();
+  if (!call || (call->args == sent_findings_ && now() < repeat_findings_at_)) return;
   // The result does not matter, because whatever has not reached the schema by then is sent again.
-  next_findings_ = now() + patience;
+  sent_findings_ = call->args;
+  repeat_findings_at_ = now() + patience;
   const std::vector<std::string_view> args(call->args.begin(), call->args.end());
   Done ignored(Completion([](const Result<Bytes>&) {}));
   const auto ticket = parts_.calls.begin(state::encoded_command_bytes(call->command, args, {}, {}), ignored);
@@ -116,7 +116,7 @@ void Requests::log_findings() {
   proposals_.add({.sequence = ticket->id.sequence,
                   .payload = state::encode_command(ticket->id, ticket->acknowledged_below, call->command, args),
                   .begun = now(),
-                  .deadline = next_findings_});
+                  .deadline = repeat_findings_at_});
 }
 
 void Requests::refused(const std::vector<services::Refusal>& refusals) {

@@ -106,7 +106,8 @@ class Requests {
   Changes changes_;
   Leader dispatched_to_;  ///< the leader to which the pending calls were last sent
   Histogram queue_;
-  Duration next_findings_{};
+  std::vector<std::string> sent_findings_;  ///< the arguments of the last such call
+  Duration repeat_findings_at_{};
   Error why_ended_{Errc::shutting_down, "the database was closed"};
   bool ended_ = false;
 };

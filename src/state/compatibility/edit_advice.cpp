@@ -56,6 +56,29 @@ FieldNames unmoved_fields(const FieldNames& old, const FieldNames& own) {
   return best;
 }
 
+/// Gives each field that `own` lacks the name of a new one that could hold it, preferably the nearest. Returns a list of these
+/// renames, such as "a to b".
+std::string guess_renames(detail::TypeTree& old, const detail::TypeTree& own, const FieldFits& fits) {
+  std::vector<std::string> renames;
+  const FieldNames wanted = names_in(own);
+  for (std::size_t at = 0; at < old.parts.size(); ++at) {
+    detail::TypeTree& field = old.parts[at];
+    if (place_of(wanted, field.field) < wanted.size()) continue;
+    const FieldNames taken = names_in(old);
+    const auto distance = [at](std::size_t other) { return std::max(at, other) - std::min(at, other); };
+    std::optional<std::size_t> nearest;
+    for (std::size_t other = 0; other < wanted.size(); ++other) {
+      const bool is_new = place_of(taken, wanted[other]) == taken.size();
+      const bool can_hold = fits(field, own.parts[other]) || is_widening(field, own.parts[other]);
+      if (is_new && can_hold && (!nearest || distance(other) < distance(*nearest))) nearest = other;
+    }
+    if (!nearest) continue;
+    renames.push_back(fmt::format("{} to {}", field.field, wanted[*nearest]));
+    field.field = wanted[*nearest];
+  }
+  return fmt::format("{}", fmt::join(renames, " and "));
+}
+
 /// Collects the edits in an order in which they apply, and keeps the names of the fields as they are after those.
 class EditList {
  public:
@@ -94,9 +117,11 @@ class EditList {
     }
   }
 
+  bool removes() const { return fields_.size() < old_.parts.size(); }
+
+  /// Returns a phrase that begins with "add".
   std::string advice(const detail::FormatDeclaration& format) const {
-    if (edits_.empty()) return std::string(advice_on_layouts);
-    std::string text = fmt::format("Add `{}` to the parts of the table", fmt::join(edits_, ", "));
+    std::string text = fmt::format("add `{}` to the parts of the table", fmt::join(edits_, ", "));
     if (&format != &table_.formats.back()) {
       text += ", before its layout " + (&format)[1].layout;
     } else if (!format.layout.empty()) {
@@ -104,12 +129,9 @@ class EditList {
     }
     if (text.find(unknown_spelling) != std::string::npos)
       text += fmt::format(", with the former type in place of {}", unknown_spelling);
-    const bool removes = fields_.size() < old_.parts.size();
-    if (removes) text += ". The migration then discards the values of the removed fields";
-    if (removes && fields_.size() < wanted_.size())
-      text += ". If you have renamed a field instead, migrate that change alone first";
-    return text + ". For a conversion of your own, declare a model::layout()";
+    return removes() ? text + ". The migration then discards the values of the removed fields" : text;
   }
+  bool empty() const { return edits_.empty(); }
 
  private:
   void add(std::string_view verb, const std::string& field, std::string_view arguments) {
@@ -162,14 +184,30 @@ std::string advice_on_edits(const detail::TableDeclaration& table, const detail:
   if (!old || !own || old->kind != own->kind || (old->kind != "struct" && old->kind != "named") ||
       meaning.find("(outer") != std::string_view::npos)
     return std::string(advice_on_layouts);
-  EditList edits(table, stored, *old, *own);
-  if (!edits.remove_and_widen(fits)) {
-    const bool has_edit = &format != &table.formats.back() && (&format)[1].is_edit;
-    return fmt::format("{}{}", has_edit ? "If you have edited this field, correct the former type in the edit. " : "",
-                       advice_on_layouts);
+  // A further edit could hide a mistake in the declared ones, and even discard a field that was only renamed.
+  const bool has_edits = &format != &table.formats.back() && (&format)[1].is_edit;
+  const auto phrase_for = [&](const detail::TypeTree& before) -> std::optional<std::string> {
+    EditList edits(table, stored, before, *own);
+    if (!edits.remove_and_widen(fits)) return std::nullopt;
+    edits.move_and_add();
+    return edits.empty() || (has_edits && edits.removes()) ? std::nullopt : std::optional(edits.advice(format));
+  };
+  std::string text = has_edits ? "Check the names, former types and positions in the edits of the table. " : "";
+  const std::optional<std::string> plain = phrase_for(*old);
+  detail::TypeTree renamed = *old;
+  const std::string renames = guess_renames(renamed, *own, fits);
+  if (const auto keeping = renames.empty() ? std::nullopt : phrase_for(renamed)) {
+    text += fmt::format("If you have renamed {}, {}. ", renames, *keeping);
+    if (plain) text += fmt::format("Otherwise, {}. ", *plain);
+  } else if (plain) {
+    text += fmt::format("{}{}. ", has_edits ? "If they are right, a" : "A", plain->substr(1));
+  } else if (has_edits) {
+    text +=
+        "A field that was only renamed needs no edit. If you have also removed one, declare that with model::removed. ";
+  } else {
+    return std::string(advice_on_layouts);
   }
-  edits.move_and_add();
-  return edits.advice(format);
+  return text + "For a conversion of your own, declare a model::layout()";
 }
 
 }  // namespace flotilla::state

@@ -206,8 +206,16 @@ Problem incompatibility_of(const detail::TableDeclaration& table, const StoredTa
                          table.name);
     return fmt::format(
         "the rows of {0} are stored in the layout {1}, which this program does not declare. If a newer program has "
-        "migrated, start that one. Otherwise add `model::layout(\"{1}\")` to the parts of the table",
+        "migrated, start that one. Otherwise add `model::layout(\"{1}\")` to the parts of the table. If you have "
+        "renamed the field of that edit, it replaces the edit",
         table.name, stored.format.layout);
+  }
+  for (const auto* earlier = table.formats.data(); earlier != format; ++earlier) {
+    if (earlier->is_edit && !stored.offers(earlier->layout)) {
+      return fmt::format(
+          "the rows of {} never had the edit {}, but they are stored in the later layout {}. List a new edit last",
+          table.name, earlier->layout, format->layout);
+    }
   }
   if (Problem problem = incompatibility_of_keys(table.name, stored.key_type, table.key_type)) return problem;
   if (Problem problem = incompatibility_of_format(table, *format, stored, notes)) return problem;
