@@ -319,14 +319,18 @@ class CsvReader {
   }
 
   /// Whether the record is blank, repeats the header, or is PostgreSQL's end marker. An export quotes its texts but not
-  /// its header, so none of its rows is mistaken for the header.
+  /// its whole header, so no row of several cells is mistaken for the header.
   bool is_skipped_record() const {
     const bool is_exact = how_.format == Format::postgres || how_.format == Format::plain_csv;
     if (how_.format == Format::postgres && cells_.size() == 1 && cells_[0].text == "\\.") return true;
     if ((!is_exact || (cells_.size() == 1 && width_ > 1)) && std::ranges::none_of(cells_, is_filled)) return true;
     if (header_text_.empty() || record_text() != header_text_) return false;
-    how_.remark(fmt::format("Line {} repeats the header, and is left out.", in_.line()));
-    return true;
+    // In a list of words, the heading is as likely a word as any other.
+    const auto is_text = [](const Column& column) { return Scalar(*column.type).kind() == Scalar::Kind::text; };
+    const bool is_word = width_ == 1 && std::ranges::any_of(columns_of(table_), is_text);
+    how_.remark(
+        fmt::format("Line {} repeats the header, and is {}.", in_.line(), is_word ? "taken as a row" : "left out"));
+    return !is_word;
   }
 
   void check_width(const ColumnMapping& mapping) {

@@ -9,6 +9,7 @@
 #include "flotilla/model.hpp"
 #include "flotilla/model/decimal.hpp"
 #include "flotilla/model/import.hpp"
+#include "flotilla/model/uuid.hpp"
 #include "flotilla/redis.hpp"
 #include "flotilla/standard.hpp"
 
@@ -43,12 +44,17 @@ struct Line {
   std::string note;
   std::vector<Part> parts;
   std::optional<Part> extra;
+  std::optional<model::Uuid> payment;
 };
 struct Link {
   std::int64_t playlist = 0;
   std::int64_t track = 0;
 };
 struct Nothing {};
+struct Label {
+  int album = 0;
+  std::optional<std::string> text;
+};
 
 using model::index;
 constexpr auto lines = model::table<std::int64_t, Line>("lines");
@@ -58,6 +64,8 @@ constexpr auto indexed = model::table<std::int64_t, Line>(
     index("by_sent", &Line::sent), index("by_day", &Line::day), index("by_hash", &Line::hash),
     index("by_weight", &Line::weight));
 constexpr auto links = model::table<Link, Nothing>("links");
+constexpr auto word_list = model::table<std::string, Nothing>("words");
+constexpr auto labels = model::table<std::int64_t, Label>("labels", index("by_text", &Label::album, &Label::text));
 
 }  // namespace ledger
 
@@ -65,7 +73,8 @@ int main(int count, char** words) {
   using namespace ledger;
   flotilla::Commands commands = flotilla::standard_commands();
   commands.add(flotilla::redis::data_types().for_database());  // the tests start a member with all services
-  commands.add(lines, indexed, links);
+  commands.add(lines, indexed, links, word_list, labels);
   commands.add(model::import_into(lines)).add(model::import_into(indexed)).add(model::import_into(links));
+  commands.add(model::import_into(word_list)).add(model::import_into(labels));
   return flotilla::run_command_line(count, words, commands);
 }
