@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "flotilla/sql.hpp"
 
@@ -27,6 +28,8 @@ class Budget {
   // These throw if the statement must end.
   void check();
   void charge(std::size_t bytes);
+  /// Whether most of the remaining memory would still be left after charging this much.
+  bool can_spare(std::size_t bytes) const { return std::cmp_less(bytes, bytes_left_ / 4); }
   /// Gives the statement its whole time again.
   void restart_clock() {
     if (begun_) begun_ = std::chrono::steady_clock::now();

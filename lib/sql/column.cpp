@@ -203,8 +203,7 @@ Datum Column::show(Cell& of, std::string& storage) const {
     case Kind::real: return Datum::of_real(real_of(of.rank));
     case Kind::decimal:
       if (const auto real = real_of_units(integer, scale)) return Datum::of_real(*real);
-      refuse(fmt::format("a value of {0} has more than 15 digits, so SQLite would round it. Use the column {0}_units",
-                         name));
+      refuse_long_value(name);
     case Kind::enumeration:
     case Kind::date:
     case Kind::time:
@@ -252,6 +251,11 @@ std::optional<double> real_of_units(std::int64_t units, int scale) {
   }
   const auto factor = static_cast<double>(detail::power_of_ten(std::abs(scale)));
   return scale < 0 ? static_cast<double>(units) * factor : static_cast<double>(units) / factor;
+}
+
+void refuse_long_value(std::string_view column) {
+  refuse(fmt::format("a value of {0} has more than 15 digits, so SQLite would round it. Use the column {0}_units",
+                     column));
 }
 
 void refuse(const std::string& why) {

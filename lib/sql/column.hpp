@@ -127,5 +127,6 @@ std::optional<double> real_of_units(std::int64_t units, int scale);
 
 /// Throws detail::Rejected with invalid_argument.
 [[noreturn]] void refuse(const std::string& why);
+[[noreturn]] void refuse_long_value(std::string_view column);
 
 }  // namespace flotilla::sql

@@ -47,7 +47,7 @@ struct ValueFilter {
   /// Set if a text column is compared with this integer. SQLite does not say whether it compares the two as texts or as
   /// numbers, so '007' may equal 7.
   std::optional<std::int64_t> number;
-  /// Set if a text column is compared with a value of this notation, which `sought` then spells. Only a hash table uses them.
+  /// Set if a text column is compared with a value of this notation, which `sought` then spells.
   const Notation* read_as = nullptr;
   std::string sought;
 };

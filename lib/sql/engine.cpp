@@ -173,6 +173,11 @@ class Engine {
     const bool is_described =
         sqlite3_stmt_isexplain(prepared.statement.get()) == 0 && typed.types.size() == prepared.columns.size();
     prepared.types = is_described ? std::move(typed.types) : std::vector<std::string>(prepared.columns.size(), "any");
+    if (!is_described && sqlite3_stmt_isexplain(prepared.statement.get()) == 0 &&
+        std::ranges::any_of(typed.forms, &ResultForm::is_packed))
+      refuse("the columns of a star are not known. Name them");
+    prepared.forms = is_described ? std::move(typed.forms) : std::vector<ResultForm>(prepared.columns.size());
+    prepared.doubles = std::move(typed.doubles);
   }
 
   /// Prepares the text. If `prepared` already has column names, they are kept.

@@ -15,7 +15,7 @@ namespace formula {
 
 enum Outcome : char {
   exact = 'E',     ///< a double. It is an error if the result has more than 15 digits
-  shown = 'S',     ///< a double that no calculation gets. It is an error if its shortest text is not the result
+  packed = 'P',    ///< a text of exact_result.hpp, which needs the collation flotilla_packed
   nearest = 'N',   ///< the nearest double
   compared = 'C',  ///< a double that compares with all decimals of 15 digits as the result does
   large = 'L',     ///< as a column of std::uint64_t shows it

@@ -56,9 +56,13 @@ std::optional<std::uint64_t> hash_with(std::uint64_t hash, const Column& column,
   return mixed(hash, static_cast<std::uint64_t>(*filter.number));
 }
 
+std::size_t HashedPairs::bytes_for(std::uint64_t count) {
+  return count * sizeof(Item) + std::bit_ceil(count) * sizeof(Position);
+}
+
 HashedPairs::HashedPairs(std::uint64_t count, Budget& budget) {
   if (count >= end) throw std::bad_alloc();
-  budget.charge(count * sizeof(Item) + std::bit_ceil(count) * sizeof(Position));
+  budget.charge(bytes_for(count));
   items_.reserve(count);
   heads_.assign(std::bit_ceil(count), end);
 }

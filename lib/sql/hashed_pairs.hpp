@@ -22,6 +22,7 @@ class HashedPairs {
   static constexpr Position end = UINT32_MAX;
 
   HashedPairs(std::uint64_t count, Budget& budget);
+  static std::size_t bytes_for(std::uint64_t count);
   void add(std::uint64_t hash, const KeyValue& pair) {
     items_.push_back({pair, static_cast<std::uint32_t>(hash >> 32)});
   }

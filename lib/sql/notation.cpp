@@ -1,10 +1,12 @@
 #include "sql/notation.hpp"
 
+#include <algorithm>
 #include <array>
 
 #include <fmt/format.h>
 
 #include "flotilla/detail/declaration.hpp"
+#include "flotilla/detail/value_text.hpp"
 #include "flotilla/model/folded.hpp"
 #include "flotilla/model/uuid.hpp"
 
@@ -24,6 +26,39 @@ constexpr auto hex_shapes = shapes_with("0123456789abcdef");
 
 int order_of(const auto& left, const auto& right) {
   return left < right ? -1 : right < left ? 1 : 0;
+}
+
+/// A UUID has letters in either case, and hyphens or none.
+std::vector<std::string> beginnings_of_uuid(const model::Uuid& id, std::string_view known) {
+  const std::string lowercase = detail::in_lowercase(known);
+  std::vector<std::string> all;
+  std::string form = id.text();
+  for (int round = 0; round < 2; ++round, std::erase(form, '-')) {
+    if (form.size() <= known.size() || !form.starts_with(lowercase)) continue;
+    const char next = form[known.size()];
+    if (!all.empty() && all[0].back() == next) continue;
+    all.push_back(std::string(known) + next);
+    if (next >= 'a') all.push_back(std::string(known) + static_cast<char>(next - 'a' + 'A'));
+  }
+  return all;
+}
+
+/// A time begins with white space or with its date, which is that of a neighboring day in some zones.
+std::vector<std::string> beginnings_of_time(encoding::Int128 time) {
+  constexpr std::int64_t day = std::chrono::nanoseconds(std::chrono::days(1)).count();
+  std::vector<std::string> all{"\t", "\n", "\r", " ", std::string(encoding::stored_prefix)};
+  for (const std::int64_t shift : {-day, std::int64_t{0}, day}) {
+    const auto date = encoding::date_of_time(time + shift);
+    if (!date) continue;
+    const auto month = static_cast<unsigned>(date->month());
+    const auto number = static_cast<unsigned>(date->day());
+    for (int month_width = month < 10 ? 1 : 2; month_width <= 2; ++month_width) {
+      for (int width = number < 10 ? 1 : 2; width <= 2; ++width)
+        all.push_back(
+            fmt::format("{:04}-{:0{}}-{:0{}}", static_cast<int>(date->year()), month, month_width, number, width));
+    }
+  }
+  return all;
 }
 
 }  // namespace
@@ -131,6 +166,25 @@ int Notation::compare_leniently(std::string_view left, std::string_view right) c
   const auto first = sort_key(left);
   const auto second = sort_key(right);
   return first || second ? order_of(first, second) : left.compare(right);
+}
+
+std::vector<std::string> Notation::beginnings_of(std::string_view value, std::string_view known) const {
+  if (kind_ == Column::Kind::uuid) {
+    const Result<model::Uuid> id = model::Uuid::parse(value);
+    return id ? beginnings_of_uuid(*id, known) : std::vector<std::string>();
+  }
+  const auto position = known.empty() && has_few_spellings() ? position_of(value) : std::nullopt;
+  if (!position) return {};
+  if (kind_ != Column::Kind::enumeration) {
+    const auto time = encoding::time_of_text(value);
+    return time ? beginnings_of_time(*time) : std::vector<std::string>();
+  }
+  std::vector<std::string> all{std::string(encoding::stored_prefix)};
+  for (const char first : std::string_view("+-0123456789")) all.emplace_back(1, first);
+  for (const auto& [number, name] : type_.names) {
+    if (number == position->number) all.push_back(name);
+  }
+  return all;
 }
 
 }  // namespace flotilla::sql

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "encoding/scalar.hpp"
 #include "sql/column.hpp"
@@ -48,6 +49,11 @@ class Notation {
   int compare(std::string_view left, std::string_view right) const;
   /// Sorts the texts that are not of form() first, by their bytes.
   int compare_leniently(std::string_view left, std::string_view right) const;
+  /// Whether beginnings_of() can narrow a search.
+  bool has_few_spellings() const { return kind_ != Column::Kind::folded; }
+  /// Returns texts that are longer than `known`. Each spelling of the value that begins with `known` begins with one of
+  /// them. The result is empty if no more is known.
+  std::vector<std::string> beginnings_of(std::string_view value, std::string_view known = {}) const;
 
  private:
   /// Whether the text is valid and in our own spelling, in which texts sort as their values do. It may return false for

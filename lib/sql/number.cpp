@@ -6,6 +6,8 @@
 #include <cmath>
 #include <utility>
 
+#include <fmt/format.h>
+
 namespace flotilla::sql {
 namespace {
 
@@ -126,6 +128,18 @@ double Number::to_double() const {
 
 int Number::sign() const {
   return numerator < 0 || real < 0 ? -1 : numerator > 0 || real > 0 ? 1 : 0;
+}
+
+std::optional<std::string> Number::text(int places) const {
+  if (!is_exact()) return std::nullopt;
+  std::string fraction;
+  for (Int128 rest = magnitude(numerator) % denominator; rest != 0; rest = 10 * rest % denominator) {
+    if (std::ssize(fraction) == fraction_bits_max) return std::nullopt;
+    fraction += static_cast<char>('0' + static_cast<int>(10 * rest / denominator));
+  }
+  if (std::ssize(fraction) < places) fraction.resize(places, '0');
+  return fmt::format("{}{}{}{}", numerator < 0 ? "-" : "", magnitude(numerator) / denominator,
+                     fraction.empty() ? "" : ".", fraction);
 }
 
 Number Number::operator+(const Number& other) const {

@@ -8,6 +8,7 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "encoding/time_text.hpp"
@@ -38,6 +39,7 @@ struct Number {
   static std::optional<Number> of_text(std::string_view text);
 
   bool is_exact() const { return form <= Form::fraction; }
+  bool is_int64() const { return form == Form::integer && numerator >= INT64_MIN && numerator <= INT64_MAX; }
   /// Whether the functions here accept it. Check this if the bytes came from SQLite.
   bool is_valid() const;
   /// Whether it is a decimal of at most 15 digits.
@@ -45,6 +47,8 @@ struct Number {
   /// Returns the nearest double.
   double to_double() const;
   int sign() const;
+  /// Returns all its digits, with at least this many places. Returns nullopt if it is no decimal.
+  std::optional<std::string> text(int places) const;
 
   Number operator-() const { return {-numerator, denominator, -real, form}; }
   Number operator+(const Number& other) const;

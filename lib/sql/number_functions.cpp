@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "sql/callbacks.hpp"
+#include "sql/exact_result.hpp"
 #include "sql/functions.hpp"
 #include "sql/number.hpp"
 
@@ -27,23 +28,15 @@ MaybeNumber number_of(sqlite3_value* value) {
     std::memcpy(&passed, given.bytes.data(), sizeof passed);
     if (passed.is_valid()) return passed;
   }
+  if (auto stored = given.type == Datum::Type::blob ? unpacked(given.bytes) : std::nullopt) return stored;
   return Number::of_double(sqlite3_value_double(value));
-}
-
-bool is_int64(const Number& number) {
-  return number.form == Number::Form::integer && number.numerator >= INT64_MIN && number.numerator <= INT64_MAX;
-}
-
-bool is_shortest_text_of(const Number& number, double real) {
-  if (!number.is_exact() || number.is_short()) return number.is_exact();
-  const MaybeNumber printed = Number::of_digits(real);
-  const Number error = printed ? number - *printed : number;
-  return error.is_exact() && error.sign() == 0;
 }
 
 void give_number(sqlite3_context* to, const Number& number, formula::Outcome outcome) {
   if (outcome == formula::fraction) return sqlite3_result_blob(to, &number, sizeof number, SQLITE_TRANSIENT);
-  if (is_int64(number)) return sqlite3_result_int64(to, static_cast<std::int64_t>(number.numerator));
+  if (outcome == formula::packed && number.form == Number::Form::rounded) refuse_long_result(number.real);
+  if (outcome == formula::packed) return give_text(to, packed(number));
+  if (number.is_int64()) return sqlite3_result_int64(to, static_cast<std::int64_t>(number.numerator));
   if (outcome == formula::large && (number.form == Number::Form::integer || number.form == Number::Form::rounded)) {
     if (number.numerator <= 0 || number.numerator > UINT64_MAX)
       refuse(
@@ -51,16 +44,10 @@ void give_number(sqlite3_context* to, const Number& number, formula::Outcome out
     return give_text(to, fmt::format("{:020}", static_cast<std::uint64_t>(number.numerator)));
   }
   double real = number.to_double();
-  const bool must_be_exact = outcome == formula::exact || outcome == formula::compared ||
-                             (outcome == formula::shown && !is_shortest_text_of(number, real));
+  const bool must_be_exact = outcome == formula::exact || outcome == formula::compared;
   if (must_be_exact && number.form != Number::Form::floating && !number.is_short()) {
     const Number error = number - Number::of_double(real);
-    if (outcome != formula::compared || error.form == Number::Form::rounded) {
-      refuse(fmt::format(
-          "a result near {} has more than 15 digits, so SQLite would round it. Write round(..., 2) around the "
-          "calculation, use the columns NAME_units, or CAST an operand AS REAL",
-          real));
-    }
+    if (outcome != formula::compared || error.form == Number::Form::rounded) refuse_long_result(real);
     // The double must not stand for a decimal, which would then seem equal.
     if (error.is_exact()) real = std::nextafter(real, error.sign() * HUGE_VAL);
   }
@@ -113,6 +100,28 @@ void round_number(sqlite3_context* to, Arguments arguments) {
   sqlite3_result_double(to, number->rounded(arguments.size() == 1 ? 0 : sqlite3_value_int64(arguments[1])).to_double());
 }
 
+/// Makes an operand of a column of the result, which may be a packed text.
+void give_unpacked(sqlite3_context* to, Arguments arguments) {
+  const Datum value = datum_of(arguments[0]);
+  const MaybeNumber number = value.type == Datum::Type::text ? unpacked(value.bytes) : std::nullopt;
+  number ? give_number(to, *number, formula::fraction) : sqlite3_result_value(to, arguments[0]);
+}
+
+/// SQLite's round() takes negative places as 0.
+void require_places(sqlite3_context* to, Arguments arguments) {
+  if (sqlite3_value_int64(arguments[0]) >= 0) return sqlite3_result_value(to, arguments[0]);
+  refuse("round() takes no negative places. For hundreds, write round(... / 100) * 100");
+}
+
+/// Takes the places that a CAST names, and its operand. SQLite would ignore the places.
+void require_within_places(sqlite3_context* to, Arguments arguments) {
+  const std::int64_t places = sqlite3_value_int64(arguments[0]);
+  if (const MaybeNumber number = number_of(arguments[1]); number && (*number - number->rounded(places)).sign() != 0)
+    refuse(
+        fmt::format("CAST would not round {} to {} places. Write round(..., {})", number->to_double(), places, places));
+  sqlite3_result_value(to, arguments[1]);
+}
+
 /// Converts a value that is compared with a number. The first argument is an Outcome, and the second is for messages.
 void convert_for_comparison(sqlite3_context* to, Arguments arguments) {
   const auto outcome = static_cast<formula::Outcome>(datum_of(arguments[0]).bytes[0]);
@@ -125,16 +134,20 @@ void convert_for_comparison(sqlite3_context* to, Arguments arguments) {
                      outcome == formula::large ? large_integer_form : "a number"));
 }
 
-/// Converts an operand of a bitwise operator, or of CAST(... AS INTEGER), which SQLite would clamp to 2^63 - 1.
+/// Converts an operand of a bitwise operator, of %d or of CAST(... AS INTEGER), which SQLite would clamp to 2^63 - 1.
 void require_signed(sqlite3_context* to, Arguments arguments) {
   if (sqlite3_value_type(arguments[0]) != SQLITE_TEXT) return sqlite3_result_value(to, arguments[0]);
-  refuse(fmt::format("{} is too large for SQLite's integers. Use / and % instead of bitwise operators or CAST",
-                     datum_of(arguments[0]).quoted()));
+  refuse(fmt::format(
+      "{} is too large for SQLite's integers. Use / and % instead of bitwise operators or CAST, and %s in printf()",
+      datum_of(arguments[0]).quoted()));
 }
 
 int compare_number_texts(std::string_view left, std::string_view right) {
-  const MaybeNumber first = Number::of_text(left);
-  const MaybeNumber second = Number::of_text(right);
+  const auto read = [](std::string_view text) {  // the result of -> has quotes
+    return Number::of_text(text.size() > 1 && text[0] == '"' ? text.substr(1, text.size() - 2) : text);
+  };
+  const MaybeNumber first = read(left);
+  const MaybeNumber second = read(right);
   return first && second ? (*first - *second).sign() : first ? -1 : second ? 1 : left.compare(right);
 }
 
@@ -186,7 +199,7 @@ void give_sum(sqlite3_context* to) {
   }
   if (Kind == Aggregate::avg) result = result / Number::of_integer(sum->count);
   if (Kind == Aggregate::total) result.form = std::max(result.form, Number::Form::fraction);
-  if (!HasDecimals && result.form == Number::Form::integer && !is_int64(result))
+  if (!HasDecimals && result.form == Number::Form::integer && !result.is_int64())
     return sqlite3_result_error(to, "integer overflow", -1);
   give_number(to, result, HasDecimals ? formula::fraction : formula::nearest);  // neither outcome throws
 }
@@ -204,6 +217,10 @@ void add_number_functions(sqlite3* connection, Session& session) {
   add_function<calculate>(connection, session, "flotilla_calculate", -1);
   add_function<convert_for_comparison>(connection, session, "flotilla_number", 3);
   add_function<require_signed>(connection, session, "flotilla_signed", 1);
+  add_function<give_unpacked>(connection, session, "flotilla_unpacked", 1);
+  add_function<require_places>(connection, session, "flotilla_places", 1);
+  add_function<require_within_places>(connection, session, "flotilla_within_places", 2);
+  add_plain_collation<compare_packed>(connection, session, "flotilla_packed");
   for (const int count : {1, 2}) add_function<round_number>(connection, session, "round", count);
   add_plain_collation<compare_number_texts>(connection, session, "flotilla_number");
   add_aggregate<false, Aggregate::sum>(connection, session, "sum");

@@ -179,7 +179,8 @@ void estimate(Candidate& candidate, double visited, bool sorts) {
     }
   }
   candidate.rows = std::max(1.0, visited * kept);
-  candidate.cost = 5 + visited * (plan.path->index != nullptr && !plan.row_cells.empty() ? 2.5 : 1);
+  candidate.cost =
+      (plan.seeks_spellings ? 50 : 5) + visited * (plan.path->index != nullptr && !plan.row_cells.empty() ? 2.5 : 1);
   candidate.cost_with_sort = candidate.cost + (sorts ? 2 * candidate.rows : 0);
 }
 
@@ -207,14 +208,15 @@ std::optional<Candidate> candidate_for(const Relation& relation, const AccessPat
     add_once(plan.tested, cell);
     if (!condition.matches_null) add_once(plan.present, cell);
     if (condition.comparison == Condition::equal && !condition.matches_null) add_once(plan.equal, cell);
-    const bool bounds =
-        plan.fixed < path.parts.size() && path.parts[plan.fixed].column.cell == cell && condition.read_as == nullptr;
+    const bool is_next = plan.fixed < path.parts.size() && path.parts[plan.fixed].column.cell == cell;
+    const bool bounds = is_next && condition.read_as == nullptr;
+    if (is_next && !bounds && condition.read_as->has_few_spellings()) plan.seeks_spellings = true;
     plan.is_bounded = plan.is_bounded || bounds;
     if (!bounds && !has(served, cell)) add_once(plan.filtered, cell);
   }
   if (!std::ranges::all_of(path.required, [&](std::size_t cell) { return has(plan.present, cell); }))
     return std::nullopt;
-  plan.is_ordered = !has_list && gives_order(plan, info);
+  plan.is_ordered = !has_list && !plan.seeks_spellings && gives_order(plan, info);
   choose_sources(plan, info.colUsed);
   return candidate;
 }
@@ -223,9 +225,9 @@ std::optional<Candidate> candidate_for(const Relation& relation, const AccessPat
 
 std::string Plan::text() const {
   std::vector<std::string> sought;
-  for (std::size_t at = 0; at < fixed + (is_bounded ? 1 : 0); ++at) {
+  for (std::size_t at = 0; at < fixed + (is_bounded || seeks_spellings ? 1 : 0); ++at) {
     const std::string term =
-        relation->columns[path->parts[at].column.cell].name + (at < fixed ? " = ?" : " in a range");
+        relation->columns[path->parts[at].column.cell].name + (at < fixed || seeks_spellings ? " = ?" : " in a range");
     if (std::ranges::count(sought, term) == 0) sought.push_back(term);
   }
   const std::string way = path->index == nullptr ? "key" : "index " + path->index->name;
@@ -242,8 +244,8 @@ Plan choose_plan(const ReadTxn& txn, const Relation& relation, Statistics& stati
   for (const AccessPath& path : relation.paths) {
     std::optional<Candidate> candidate = candidate_for(relation, path, constraints, info);
     if (!candidate) continue;
-    estimate(*candidate, statistics.rows_with(txn, path, candidate->plan.fixed),
-             info.nOrderBy > 0 && !candidate->plan.is_ordered);
+    const std::size_t known = candidate->plan.fixed + (candidate->plan.seeks_spellings ? 1 : 0);
+    estimate(*candidate, statistics.rows_with(txn, path, known), info.nOrderBy > 0 && !candidate->plan.is_ordered);
     if (candidate->cost_with_sort < best.cost_with_sort) best = std::move(*candidate);
   }
   for (std::size_t at = 0; at < best.positions.size(); ++at) {

@@ -32,8 +32,9 @@ struct Plan {
   std::vector<std::size_t> present = {};   ///< those of `tested` that cannot be NULL
   std::vector<std::size_t> filtered = {};  ///< those of `tested` that the path does not serve
 
-  std::size_t fixed = 0;    ///< how many leading key parts of the path have an `=`
-  bool is_bounded = false;  ///< the next part has a condition
+  std::size_t fixed = 0;         ///< how many leading key parts of the path have an `=`
+  bool is_bounded = false;       ///< the next part has a condition
+  bool seeks_spellings = false;  ///< the next part is a text that must spell a value; see Condition::read_as
   bool is_ordered = false;
   bool is_backward = false;
   /// The rows are ordered by the next part, whose NULLs belong at the other end than in the keys. Keys have an empty

@@ -3,6 +3,7 @@
 
 #include <thread>
 
+#include <fmt/format.h>
 #include <sqlite3.h>
 
 #include "flotilla/detail/reading.hpp"
@@ -11,28 +12,49 @@
 namespace flotilla::sql {
 namespace {
 
+/// What a caller gets for a decimal with more than 15 digits. Most callers turn a number into a double, so they get
+/// only the long decimals that ResultForm::may_round allows.
+enum class LongDecimals : std::uint8_t { doubles, digits, all_digits };
+
+Value value_in_row(sqlite3_stmt* row, int at, const Prepared& prepared, LongDecimals wanted) {
+  const ResultForm& form = prepared.forms[at];
+  ResultValue result = result_value(datum_of(sqlite3_column_value(row, at)), form);
+  if (result.digits && !form.may_round && wanted != LongDecimals::all_digits)
+    refuse(
+        fmt::format("{} in the column {} has more than 15 digits, which a floating-point number would round. Use "
+                    "the columns NAME_units, or `flotilla sql --format`",
+                    *result.digits, prepared.columns[at]));
+  return result.digits && wanted != LongDecimals::doubles ? std::move(*result.digits) : result.value.copy();
+}
+
 class DecodedRows final : public Receiver {
  public:
-  void begin(Prepared& prepared) override { all.columns = prepared.columns; }
+  void begin(Prepared& prepared) override {
+    prepared_ = &prepared;
+    all.columns = prepared.columns;
+  }
   void add(sqlite3_stmt* row, Budget& budget) override {
     std::vector<Value>& values = all.rows.emplace_back(all.columns.size());
     budget.charge(2 * sizeof(std::vector<Value>) + values.size() * sizeof(Value));
     for (int at = 0; at < std::ssize(values); ++at) {
-      const Datum value = datum_of(sqlite3_column_value(row, at));
-      budget.charge(value.bytes.size());
-      values[at] = value.copy();
+      budget.charge(datum_of(sqlite3_column_value(row, at)).bytes.size());
+      values[at] = value_in_row(row, at, *prepared_, LongDecimals::doubles);
     }
   }
 
   Rows all;
+
+ private:
+  const Prepared* prepared_ = nullptr;
 };
 
 /// Encodes each row at once. That takes a tenth of the memory, and shows exactly when the result becomes too large.
 class EncodedRows : public Receiver {
  public:
-  explicit EncodedRows(bool has_types) : has_types_(has_types) {}
+  EncodedRows(bool has_types, LongDecimals wanted) : has_types_(has_types), wanted_(wanted) {}
 
   void begin(Prepared& prepared) override {
+    prepared_ = &prepared;
     columns_ = encode_value(prepared.columns);
     if (has_types_) types_ = encode_value(prepared.types);
   }
@@ -42,7 +64,7 @@ class EncodedRows : public Receiver {
     head.list(sqlite3_column_count(row));
     rows_ += head.take();
     for (int at = 0; at < sqlite3_column_count(row); ++at) {
-      rows_ += encode_value(datum_of(sqlite3_column_value(row, at)).copy());
+      rows_ += encode_value(value_in_row(row, at, *prepared_, wanted_));
       if (heads_bytes + columns_.size() + types_.size() + rows_.size() > value_bytes_limit) refuse_size();
     }
     ++count_;
@@ -65,6 +87,8 @@ class EncodedRows : public Receiver {
 
  private:
   bool has_types_;
+  LongDecimals wanted_;
+  const Prepared* prepared_ = nullptr;
   Bytes columns_;
   Bytes types_;
   Bytes rows_;
@@ -74,7 +98,7 @@ class EncodedRows : public Receiver {
 /// Sends the rows in parts while the statement runs, and waits whenever the caller lags behind.
 class SentRows final : public EncodedRows {
  public:
-  explicit SentRows(const ReadTxn& txn) : EncodedRows(true), txn_(txn) {}
+  explicit SentRows(const ReadTxn& txn) : EncodedRows(true, LongDecimals::all_digits), txn_(txn) {}
 
   void add(sqlite3_stmt* row, Budget& budget) override {
     EncodedRows::add(row, budget);
@@ -120,7 +144,7 @@ Result<Bytes> answer(const ReadTxn& txn, std::string_view text, std::span<const 
                      bool wants_types) {
   if (SentRows sent(txn); detail::Reading::takes_parts(txn))
     return execute(txn, {text, parameters, limits, true}, sent).map([] { return Bytes(); });
-  EncodedRows rows(wants_types);
+  EncodedRows rows(wants_types, wants_types ? LongDecimals::digits : LongDecimals::doubles);
   return execute(txn, {text, parameters, limits, true}, rows).map([&] { return rows.take(); });
 }
 

@@ -7,6 +7,7 @@
 
 #include "encoding/text.hpp"
 #include "flotilla/keys.hpp"
+#include "sql/notation.hpp"
 
 namespace flotilla::sql {
 namespace {
@@ -94,6 +95,12 @@ bool Scan::seek(std::size_t fixed) {
     if (value) pair_ = {start_, *value};
     return value.has_value();
   }
+  if (fixed == plan_->fixed && plan_->seeks_spellings) {
+    const ValueFilter& filter = filters_[parts[fixed].column.cell];
+    const auto beginnings =
+        filter.read_as != nullptr ? filter.read_as->beginnings_of(filter.sought) : std::vector<std::string>();
+    if (!beginnings.empty()) return seek_spellings(beginnings);
+  }
   if (fixed == plan_->fixed && plan_->is_bounded) return enter_bounded();
   if (fixed == plan_->fixed && plan_->moves_nulls) return enter_around_nulls();
   const bool found = enter(start_, fixed == 0 ? std::nullopt : key_above(start_, parts[fixed - 1]));
@@ -125,6 +132,37 @@ bool Scan::enter_bounded() {
                                                      : start_ + (part.column.is_optional ? "\1" : "");
   return low &&
          enter(*low, has_high ? key_of(filter.high.bytes, !filter.high.is_strict) : encoding::end_of_prefix(start_));
+}
+
+bool Scan::seek_spellings(const std::vector<std::string>& beginnings) {
+  for (const std::string& beginning : beginnings) list_spellings(beginning);
+  // One beginning may begin with another, as 2026-1-10 does with 2026-1-1.
+  std::ranges::sort(list_);
+  const auto repeated = std::ranges::unique(list_);
+  run_->budget.release(repeated.size() * listed_pair_bytes);
+  list_.erase(repeated.begin(), repeated.end());
+  mode_ = Mode::list;
+  return advance_otherwise();
+}
+
+/// Collects the pairs whose next part has this beginning, and spells the sought value.
+void Scan::list_spellings(const std::string& beginning) {
+  const Column& column = plan_->path->parts[plan_->fixed].column;
+  const ValueFilter& filter = filters_[column.cell];
+  const Bytes low = start_ + (column.is_optional ? "\1" : "") + beginning;
+  ++passed_;
+  if (!enter(low, encoding::end_of_prefix(low))) return;
+  const std::vector<std::string> longer = filter.read_as->beginnings_of(filter.sought, beginning);
+  if (!longer.empty() && advance()) {
+    for (const std::string& one : longer) list_spellings(one);
+    return;
+  }
+  do {
+    decoded_ = 0;
+    if (filter.read_as->compare_leniently(cell(column.cell).bytes, filter.sought) != 0) continue;
+    run_->budget.charge(listed_pair_bytes);
+    list_.push_back(pair_);
+  } while (longer.empty() && advance());
 }
 
 /// Scans two ranges, the keys with NULL and the others, so that the later one comes first.
@@ -168,6 +206,9 @@ std::optional<std::uint64_t> Scan::wanted_hash(bool has_all_fixed) {
   repeated_ = &repeated->second;
   if (is_new) repeated_->size = relation_.size(run_->txn);
   if (repeated_->passed <= repeated_->size) return std::nullopt;
+  // A search for the spellings is only a few times slower, so the statement must not fail for lack of memory.
+  if (plan_->seeks_spellings && !repeated_->hashed && !run_->budget.can_spare(HashedPairs::bytes_for(repeated_->size)))
+    return std::nullopt;
   std::optional<std::uint64_t> hash = 0;
   for (const std::size_t at : plan_->equal) hash = hash ? hash_with(*hash, relation_.columns[at], filters_[at]) : hash;
   return hash;

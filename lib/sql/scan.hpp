@@ -56,6 +56,7 @@ class Scan {
   // Each of these moves to a pair, and returns false if there is none.
   bool seek(std::size_t fixed);
   bool enter(std::string_view low, const std::optional<Bytes>& high);
+  bool seek_spellings(const std::vector<std::string>& beginnings);
   bool enter_bounded();
   bool enter_around_nulls();
   bool sort_by_later_parts(bool found);
@@ -65,6 +66,7 @@ class Scan {
 
   /// Returns the hash to look up, or nullopt if a hash table cannot be used or would not pay off yet.
   std::optional<std::uint64_t> wanted_hash(bool has_all_fixed);
+  void list_spellings(const std::string& beginning);
   bool is_admitted();
   void skip_to_match(bool found);
   /// Ends what begin() has begun.

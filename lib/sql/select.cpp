@@ -87,6 +87,7 @@ class TypedRows final : public Receiver, public detail::SqlFields {
     if (prepared.matched != &type_) prepared.positions = positions_of(type_, prepared.columns);
     prepared.matched = &type_;
     positions_ = prepared.positions;
+    forms_ = prepared.forms;
   }
   void add(sqlite3_stmt* row, Budget& budget) override {
     row_ = row;
@@ -101,21 +102,21 @@ class TypedRows final : public Receiver, public detail::SqlFields {
     if (field.kind <= Column::Kind::u64 && sqlite3_value_type(given) == SQLITE_INTEGER) {
       if (const std::int64_t number = sqlite3_value_int64(given); field.holds(number)) return number;
     }
-    const Datum value = datum_for(field, given);
+    const Datum value = is_packed() ? unpack(field, given) : datum_for(field, given);
     const auto place = place_in_field(field, value);
     if (!place || place->side != 0) refuse_field(field, value);
     return field.integer_of(place->rank);
   }
   std::string_view text() override {
     const auto [field, given] = next();
-    const Datum value = datum_of(given);
+    const Datum value = is_packed() ? unpack(field, given) : datum_of(given);
     if (value.type < Datum::Type::text) refuse_field(field, value);
     bytes_ += value.bytes.size();
     return value.bytes;
   }
   Bytes encoded() override {
     const auto [field, given] = next();
-    const Datum value = datum_for(field, given);
+    const Datum value = is_packed() ? unpack(field, given) : datum_for(field, given);
     ValueWriter out;
     if (!write_field(field, value, out)) refuse_field(field, value);
     bytes_ += value.bytes.size();
@@ -127,11 +128,22 @@ class TypedRows final : public Receiver, public detail::SqlFields {
     const std::size_t at = next_++;
     return {type_.columns()[at], sqlite3_column_value(row_, positions_[at])};
   }
+  /// These two are for the value that next() has returned.
+  bool is_packed() const { return forms_[positions_[next_ - 1]].is_packed; }
+  Datum unpack(const Column& field, sqlite3_value* given) {
+    ResultValue result = result_value(datum_of(given), {.is_packed = true});
+    if (!result.digits || !field.is_number() || field.kind == Column::Kind::real) return result.value;
+    digits_ = std::move(*result.digits);
+    std::int64_t whole = 0;
+    return detail::integer_of(digits_, whole) ? Datum::of_integer(whole) : Datum::of_text(digits_);
+  }
 
   const Record& type_;
   std::size_t row_bytes_;
   const std::function<bool(detail::SqlFields&)>& add_;
   std::span<const int> positions_;
+  std::span<const ResultForm> forms_;
+  std::string digits_;
   sqlite3_stmt* row_ = nullptr;
   std::size_t next_ = 0;
   std::size_t bytes_ = 0;  ///< of this row

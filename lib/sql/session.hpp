@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "sql/notation.hpp"
 #include "sql/number.hpp"
 #include "sql/scan.hpp"
+#include "sql/typing.hpp"
 
 struct sqlite3;
 struct sqlite3_stmt;
@@ -30,7 +32,10 @@ struct Prepared {
   std::map<const Relation*, std::uint64_t> sizes;  ///< the numbers of rows when those plans were made
   std::shared_ptr<sqlite3_stmt> statement;
   std::vector<std::string> columns;
+  // See TypedStatement:
   std::vector<std::string> types;
+  std::vector<ResultForm> forms;
+  std::set<StoredCell> doubles;
   /// The last type whose fields select() has matched, and the column of each.
   const Record* matched = nullptr;
   std::vector<int> positions;

@@ -1,4 +1,4 @@
-// Writes tables and results into a file of SQLite. Their values are those that a statement would show.
+// Writes tables and results into a file of SQLite. Their values are those that a statement would show, except for times.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -79,6 +79,15 @@ Datum datum_of_value(const Value& value) {
   if (const auto* const text = std::get_if<std::string>(&value)) return Datum::of_text(*text);
   const auto* const blob = std::get_if<Blob>(&value);
   return blob == nullptr ? Datum() : Datum{.type = Datum::Type::blob, .bytes = blob->bytes};
+}
+
+/// Other programs compare times as texts, so the file spells them as SQLite's datetime() does, without T and Z.
+void respell_time(Datum& value, std::string& storage) {
+  const std::size_t separator = std::string_view("2026-12-18").size();
+  if (value.bytes.find('T') != separator || !value.bytes.ends_with('Z')) return;
+  storage = value.bytes.substr(0, value.bytes.size() - 1);
+  storage[separator] = ' ';
+  value.bytes = storage;
 }
 
 int bind_datum(sqlite3_stmt* to, int at, const Datum& value) {
@@ -163,7 +172,8 @@ class FileOfSqlite final : public detail::SqliteFile {
       FileTable& table = known->second;
       std::set<std::string> taken;
       for (std::size_t at = 0; is_new && at < part.columns.size(); ++at) {
-        FileColumn& column = table.columns.emplace_back(FileColumn{part.columns[at], part.types.value().at(at)});
+        const std::string& type = part.types.value().at(at);
+        FileColumn& column = table.columns.emplace_back(FileColumn{part.columns[at], type.substr(0, type.find(' '))});
         while (!taken.insert(folded_name(column.name)).second) column.name += '_';
       }
       if (is_new) execute_text(table.definition(table.name));
@@ -198,9 +208,11 @@ class FileOfSqlite final : public detail::SqliteFile {
 
   /// Adds values_ as a row.
   void insert(FileTable& table) {
+    times_.resize(table.columns.size());
     for (std::size_t at = 0; at < table.columns.size(); ++at) {
       FileColumn& column = table.columns[at];
-      const Datum& value = values_.at(at);
+      Datum& value = values_.at(at);
+      if (column.type == "time") respell_time(value, times_[at]);
       if (value.type != Datum::Type::text || column.holds_digits || !column.is_exact_number()) continue;
       const auto number = Number::of_text(value.bytes);
       if (column.type == "unsigned" || (number && !number->is_short())) hold_digits(table, column);
@@ -245,6 +257,7 @@ class FileOfSqlite final : public detail::SqliteFile {
   std::vector<Cell> cells_;
   std::vector<std::uint8_t> wanted_;
   std::vector<std::string> texts_;
+  std::vector<std::string> times_;
   std::vector<Datum> values_;
 };
 

@@ -65,6 +65,14 @@ std::string sql_json_of(const sql::Value& value) {
   return digits.find_first_of(".e") == std::string::npos ? digits + ".0" : digits;
 }
 
+/// A decimal with more than 15 digits comes as a text, but a number of JSON has room for all of them.
+bool is_long_decimal(const sql::Value& value, std::string_view type) {
+  constexpr std::size_t double_digits = 15;
+  const auto* const text = std::get_if<std::string>(&value);
+  return text != nullptr && text->size() > double_digits && type.starts_with("decimal") && !type.ends_with(" string") &&
+         text->find_first_not_of("-.0123456789") == std::string::npos && encoding::JsonView::parse(*text);
+}
+
 std::string sql_json_list(const auto& items, const auto& json_of) {
   std::string list = "[";
   for (const auto& item : items) list.append(list.size() == 1 ? "" : ",").append(json_of(item));
@@ -86,9 +94,15 @@ std::string sql::to_json(const Rows& rows) {
 }
 
 std::string sql::described_json(const DescribedRows& rows) {
+  const std::vector<std::string> types = rows.types.value_or(std::vector<std::string>());
+  const auto json_of_row = [&types](const std::vector<Value>& row) {
+    return sql_json_list(row, [&](const Value& value) {
+      const std::size_t at = &value - row.data();
+      return at < types.size() && is_long_decimal(value, types[at]) ? std::get<std::string>(value) : sql_json_of(value);
+    });
+  };
   return fmt::format(R"({{"columns":{},"types":{},"rows":{}}})", sql_json_list(rows.columns, encoding::json_text),
-                     sql_json_list(rows.types.value_or(std::vector<std::string>()), encoding::json_text),
-                     sql_json_list(rows.rows, [](const auto& row) { return sql_json_list(row, sql_json_of); }));
+                     sql_json_list(types, encoding::json_text), sql_json_list(rows.rows, json_of_row));
 }
 
 Result<detail::QueryCall<sql::DescribedRows>> detail::sql_call_of_json(std::string_view body) {

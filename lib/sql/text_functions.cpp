@@ -54,6 +54,17 @@ void give_normal_time(sqlite3_context* to, Arguments arguments) {
   value.type == Datum::Type::text ? give_text(to, normal_time(value.bytes)) : sqlite3_result_value(to, arguments[0]);
 }
 
+/// SQLite's functions read fewer spellings than a comparison does, and would give NULL for the others.
+void give_time_for_sqlite(sqlite3_context* to, Arguments arguments) {
+  const Datum value = datum_of(arguments[0]);
+  const std::string normal = normal_time(value.bytes);
+  if (normal == value.bytes) return sqlite3_result_value(to, arguments[0]);
+  // The modifier 'utc' shifts only a time without a zone.
+  const bool has_zone =
+      value.bytes.find_first_of("zZuUgG+") != std::string_view::npos || std::ranges::count(value.bytes, '-') > 2;
+  give_text(to, has_zone ? normal + 'Z' : normal);
+}
+
 int compare_time_texts(std::string_view left, std::string_view right) {
   return normal_time(left).compare(normal_time(right));
 }
@@ -141,6 +152,7 @@ void add_text_functions(sqlite3* connection, Session& session) {
   add_function<give_sort_key>(connection, session, "flotilla_sort_key", 2);
   add_function<give_value_or_other>(connection, session, "flotilla_value_or_other", 2);
   add_function<give_normal_time>(connection, session, "flotilla_time", 1);
+  add_function<give_time_for_sqlite>(connection, session, "flotilla_time_for_sqlite", 1);
   add_function<give_within_second>(connection, session, "flotilla_within_second", 1);
   add_function<give_duration_count>(connection, session, "flotilla_duration", 2);
   add_function<give_checked_modifier>(connection, session, "flotilla_modifier", 1);

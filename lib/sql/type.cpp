@@ -55,6 +55,10 @@ Type mix_of(const Type& one, const Type& other) {
   if (one.kind == TypeKind::opaque || other.kind == TypeKind::opaque) return {TypeKind::opaque};
   if (one.is_number() && other.is_number()) return mix_of_numbers(one, other);
   for (const auto& [first, second] : {std::pair(&one, &other), std::pair(&other, &one)}) {
+    if (first->encoded && (second->encoded || (second->is_number() && !second->is_quoted)))
+      return {.kind = second->encoded && first->kind == second->kind ? first->kind : TypeKind::unknown,
+              .encoded = std::make_shared<const Type>(
+                  mix_of(*first->encoded, second->encoded ? *second->encoded : *second).computed())};
     if (first->kind == TypeKind::notated || first->kind == TypeKind::moment) return mix_of_notated(*first, *second);
     if (first->is_quoted && (second->kind == TypeKind::unknown || second->constant == Type::Constant::short_number))
       return mix_of_numbers(*first, {TypeKind::integer});
@@ -100,7 +104,7 @@ Type type_within(const SharedPlace& outer, const TypeTree& declared) {
             .place = std::make_shared<const JsonPlace>(place),
             .spelling = signature_of(scalar.type())};
   }
-  Type type = Type::of_column(Column("the value", declared)).computed();
+  Type type = Type::of_column(Column(json_part_name, declared)).computed();
   if (scalar.kind() == encoding::Scalar::Kind::time && type.kind != TypeKind::notated) return {TypeKind::opaque};
   if (scalar.kind() == encoding::Scalar::Kind::duration) {
     if (scalar.tick() == 0) return {TypeKind::opaque};
@@ -196,7 +200,8 @@ Type Type::as_column() const {
 std::string Type::name() const {
   if (is_boolean) return "boolean";
   if (tick != 0) return "any";
-  if (kind == Kind::decimal) return scale < 0 ? "decimal" : fmt::format("decimal({})", scale);
+  if (kind == Kind::decimal)
+    return (scale < 0 ? "decimal" : fmt::format("decimal({})", scale)) + (is_quoted ? " string" : "");
   if (kind == Kind::notated) {
     constexpr std::array names{"enumeration", "date", "time", "uuid", "text"};
     return names.at(static_cast<std::size_t>(column->kind) - static_cast<std::size_t>(Column::Kind::enumeration));

@@ -11,6 +11,9 @@
 
 namespace flotilla::sql {
 
+/// The name of Type::column for a value within JSON.
+inline constexpr const char* json_part_name = "the value";
+
 /// The declared type of a part of a JSON column.
 struct JsonPlace {
   std::shared_ptr<const TypeTree> type;
@@ -54,6 +57,7 @@ struct Type {
 
   bool is_number() const { return kind >= Kind::integer && kind <= Kind::real; }
   bool is_text() const { return kind >= Kind::text && kind <= Kind::json; }
+  bool is_stored_decimal() const { return kind == Kind::decimal && is_stored; }
   bool is_time() const;
   /// Returns the type without the traits that any function or operator loses.
   Type computed() const;
@@ -84,6 +88,8 @@ struct Type {
   bool is_quoted = false;  ///< a decimal or a duration that may still be a string of JSON
   bool is_unread = false;  ///< an integer that JSON has as a string from 2^53 on
   std::int64_t tick = 0;   ///< the nanoseconds in the unit of a quoted duration
+  /// For the result of ->, the type that ->> would give, if that is a number or a time which JSON may have in quotes.
+  std::shared_ptr<const Type> encoded = {};
   Constant constant = Constant::no;
   std::optional<std::string> literal = {};
 };

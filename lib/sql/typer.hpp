@@ -41,8 +41,10 @@ class Typer {
     bool is_hidden = false;
     bool is_shared = false;           ///< USING has joined it to an earlier column, which stands for both
     std::optional<Type> joined = {};  ///< the type of that earlier column, if it may have either value
-    std::string steps = {};           ///< its calculation, until core() knows whether another expression uses it
-    mutable bool is_used = false;
+    /// The calculation of a decimal in the statement's own result, until finish_result() knows whether to pack it.
+    std::string steps = {};
+    bool is_sorted = false;  ///< ORDER BY or GROUP BY names it
+    ResultForm form = {};
   };
   using Fields = std::vector<Field>;
   struct Source {
@@ -79,7 +81,8 @@ class Typer {
     syntax::Span span = {};
     /// The steps of a calculation that is not finished. Its tokens then are a list of operands, until finish().
     std::string steps = {};
-    std::string* selected = nullptr;  ///< for the column of a subquery, the text that selects it
+    std::string* selected = nullptr;   ///< for the column of a subquery, the text that selects it
+    const Expression* name = nullptr;  ///< set if it is just a column
   };
   enum class Comparison : std::uint8_t {
     equality,
@@ -101,6 +104,8 @@ class Typer {
   Type sort_term(const Expression& term, Scope& scope, bool is_order, bool may_name_result);
   void order_compound(const syntax::OrderTerm& term, const std::vector<Fields>& parts, const Fields& all);
   void window(const syntax::Window& own, Scope& scope);
+  void finish_result(Field& result, bool may_pack);
+  void keep_double(const Type& type);
   void keep_names(const Fields& results);
   static const Field* find_column(const Expression& name, const Scope& scope);
   void note(std::string mistake);
@@ -117,8 +122,12 @@ class Typer {
   Operand open_by_kind(const Expression& expression, Scope& scope);
   Operand value(const Expression& expression, Scope& scope);
   void finish(Operand& operand, formula::Outcome wanted = formula::exact);
+  /// Makes the operand a part of a calculation, which takes a stored decimal with any number of digits.
+  void begin_formula(Operand& operand);
+  /// Makes the result of -> that of ->>, if the quotes of JSON would hide a number or a time.
+  void decode_json(Operand& operand);
   Type literal(const Expression& expression);
-  Type column(const Expression& expression, const Scope& scope);
+  Operand column(const Expression& expression, const Scope& scope);
   Operand unary(const Expression& expression, Scope& scope);
   Operand binary(const Expression& expression, Scope& scope);
   Operand arithmetic(Operand left, Operand right, std::size_t sign, char step);
@@ -135,7 +144,7 @@ class Typer {
   Operand rounding(const Expression& expression, std::vector<Operand>& arguments);
   Type extreme(const Expression& expression, std::vector<Operand>& arguments);
   Type time_function(const std::string& name, std::span<Operand> arguments);
-  void round_for_format(std::span<Operand> arguments);
+  void convert_for_format(std::span<Operand> arguments);
 
   // typing_comparisons.cpp
   /// Takes the condition of ON or WHERE.
@@ -165,7 +174,9 @@ class Typer {
   std::string mistake_;  ///< the first one. It counts only if the assumptions hold
   std::map<std::string, std::shared_ptr<const Notation>> notations_;
   std::map<const Relation*, Fields> table_fields_;
-  std::set<const Expression*> required_;  ///< the comparisons that may be a Comparison::join
+  std::set<const Expression*> required_;                   ///< the comparisons that may be a Comparison::join
+  std::map<const Expression*, StoredCell> read_decimals_;  ///< the names of decimals that no formula has taken
+  std::set<StoredCell> doubles_;                           ///< see TypedStatement
   std::size_t added_collations_ = 0;
   std::size_t expressions_ = 0;
   unsigned depth_ = 0;  ///< of expressions and subqueries, also through common tables

@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::size_t result_columns_max = 2000;  // as in SQLite
 constexpr int typing_runs_max = 16;
+constexpr std::string_view packed_collation = ") COLLATE flotilla_packed";
 
 bool is_same_type(const Type& one, const Type& other) {
   return one.kind == other.kind && one.spelling == other.spelling && one.scale == other.scale &&
@@ -51,7 +52,9 @@ std::optional<TypedStatement> Typer::run(const syntax::Select& statement) {
   if (!is_stable_) return std::nullopt;
   if (!mistake_.empty()) refuse(mistake_);
   TypedStatement typed{rewrite_.text(), {}, {}};
-  for (const Field& result : results) typed.types.push_back(result.type.name());
+  for (const Field& result : results) typed.types.push_back(result.type.name()), typed.forms.push_back(result.form);
+  typed.doubles = std::move(doubles_);
+  for (const auto& [name, cell] : read_decimals_) typed.doubles.insert(cell);
   for (const auto& [name, notation] : notations_) typed.notations.push_back(notation);
   return typed;
 }
@@ -66,6 +69,10 @@ Typer::Fields Typer::select(const syntax::Select& whole, Scope* outer, Common* d
   Scope with{outer};
   for (const syntax::CommonTable& table : whole.with) with.commons.push_back({&table});
   Fields results = whole.cores.size() == 1 ? core(whole.cores[0], whole.order, with) : compound(whole, with, defined);
+  for (Field& result : whole.cores.size() == 1 ? std::span(results) : std::span<Field>()) {
+    const bool is_compared = result.is_sorted || whole.cores[0].is_distinct;
+    finish_result(result, depth_ == 1 && (!result.steps.empty() || !is_compared));
+  }
   if (whole.cores.size() == 1 && !whole.cores[0].is_values) keep_names(results);
   for (const Expression& limit : whole.limits) value(limit, with);
   --depth_;
@@ -83,8 +90,17 @@ Typer::Fields Typer::compound(const syntax::Select& whole, Scope& with, Common* 
   Fields all = parts[0];
   for (std::size_t at = 0; at < all.size(); ++at) {
     std::vector<Type> types;
-    for (const Fields& part : parts) types.push_back(part[at].type);
+    const bool may_pack = std::ranges::all_of(
+        parts, [at](const Fields& part) { return !part[at].steps.empty() || part[at].type.kind == Kind::null; });
+    ResultForm& form = all[at].form;
+    for (Fields& part : parts) {
+      finish_result(part[at], may_pack);
+      form.is_packed = form.is_packed || part[at].form.is_packed;
+      form.may_round = form.may_round || part[at].form.may_round;
+      types.push_back(part[at].type);
+    }
     Type& type = all[at].type = type_of_parts(types);
+    form.scale = type.scale;
     const bool compares = removes_duplicates || !whole.order.empty();
     if (compares && type.is_quoted && type.spelling.empty()) {
       for (const Fields& part : parts) {
@@ -130,6 +146,7 @@ void Typer::order_compound(const syntax::OrderTerm& term, const std::vector<Fiel
     }
     Operand operand{all[at].type, sorted.span};
     if (!has_collation) collate(operand, true);
+    if (has_collation && all[at].form.is_packed) rewrite_.wrap(term.expression.span, "(", packed_collation);
     return;
   }
 }
@@ -153,10 +170,7 @@ Typer::Fields Typer::core(const syntax::Core& own, std::span<const syntax::Order
   for (const syntax::OrderTerm& term : order) sort_term(term.expression, scope, true, true);
   for (Field& result : scope.results) {
     if (result.expression == nullptr) continue;
-    Operand operand{result.type, result.expression->span, std::exchange(result.steps, {})};
-    const bool is_final = depth_ == 1 && !result.is_used;
-    // The sum of a column has the same limit as its values.
-    finish(operand, is_final && !is_sum_of_column(result.expression->bare()) ? formula::shown : formula::exact);
+    Operand operand{result.type, result.expression->span};
     if (own.is_distinct) collate(operand, false);
     result.type = operand.type;
   }
@@ -273,6 +287,7 @@ void Typer::share_columns(const Join& join, Scope& scope) {
     Field* const right = find(join.right, join.end, name);
     if (left == nullptr || right == nullptr) continue;
     right->is_shared = true;
+    keep_double(left->type), keep_double(right->type);
     const Type& one = left->type;
     const Type& other = right->type;
     // The comparison has no text that could be rewritten.
@@ -301,6 +316,7 @@ void Typer::add_results(const syntax::Core& own, Scope& scope) {
                                    ? named->name
                                    : folded_name(std::string(rewrite_.source(result.expression->span)));
       Operand operand = open(*result.expression, scope);
+      if (depth_ > 1 || !operand.type.is_stored_decimal()) finish(operand);
       results.push_back({.name = result.name.value_or(name),
                          .type = operand.type,
                          .expression = &*result.expression,
@@ -317,6 +333,24 @@ void Typer::add_results(const syntax::Core& own, Scope& scope) {
     if (results.size() > result_columns_max) refuse("too many columns in result set");
   }
   scope.results = std::move(results);
+}
+
+void Typer::finish_result(Field& result, bool may_pack) {
+  if (result.steps.empty() && !(result.type.is_column && result.type.is_stored_decimal())) return;
+  result.form = {.is_packed = may_pack, .scale = result.type.scale};
+  if (result.steps.empty()) {
+    if (!may_pack) keep_double(result.type);
+    if (result.expression != nullptr) read_decimals_.erase(&result.expression->bare());
+    return;
+  }
+  Operand operand{result.type, result.expression->span, std::exchange(result.steps, {})};
+  finish(operand, may_pack ? formula::packed : formula::exact);
+  if (may_pack) rewrite_.wrap(operand.span, "(", packed_collation);
+  result.form.may_round = !is_sum_of_column(result.expression->bare());
+}
+
+void Typer::keep_double(const Type& type) {
+  if (type.is_column && type.is_stored_decimal()) doubles_.emplace(type.relation, type.column->cell);
 }
 
 /// An expression without an alias is named by its text, so a rewritten one gets its original text as an alias.
@@ -355,8 +389,20 @@ Typer::Field* Typer::result_for(const Expression& term, Fields& results, bool pr
 
 Type Typer::sort_term(const Expression& term, Scope& scope, bool is_order, bool may_name_result) {
   Field* const named = may_name_result ? result_for(term, scope.results, is_order) : nullptr;
+  // SQLite also finds a position or an alias within COLLATE, and a position after a plus.
+  const Expression* inner = &term.bare();
+  while (inner->kind == Expression::Kind::collate || (inner->kind == Expression::Kind::unary && inner->name == "+" &&
+                                                      inner->operands[0].bare().kind != Expression::Kind::column))
+    inner = &inner->operands[0].bare();
+  if (Field* const meant = may_name_result ? result_for(*inner, scope.results, is_order) : nullptr) {
+    meant->is_sorted = true;
+    if (!meant->steps.empty() && term.bare().kind == Expression::Kind::collate)
+      return rewrite_.wrap(term.span, "(", packed_collation), meant->type;
+  }
   Operand operand = named != nullptr ? Operand{named->type, term.span} : open(term, scope);
-  finish(operand, formula::shown);
+  const bool packs = !operand.steps.empty() && operand.type.is_stored_decimal();
+  finish(operand, formula::packed);
+  if (packs) rewrite_.wrap(term.span, "(", packed_collation);
   collate(operand, is_order, named);
   return operand.type;
 }

@@ -5,11 +5,13 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "sql/exact_result.hpp"
 #include "sql/relation.hpp"
 
 namespace flotilla::sql {
@@ -25,10 +27,17 @@ struct TypingContext {
   std::function<void()> check = [] {};
 };
 
+/// A cell of a relation.
+using StoredCell = std::pair<const Relation*, std::size_t>;
+
 struct TypedStatement {
   std::string text;
   std::vector<std::string> types;                          ///< of the columns of its result
   std::vector<std::shared_ptr<const Notation>> notations;  ///< the text needs them as collations
+  std::vector<ResultForm> forms = {};                      ///< for each column of its result
+  /// The decimals that SQLite itself compares or calculates with, and so needs as doubles. Any other decimal reaches only
+  /// formulas and the result, so a scan may give it as a packed blob if it has more than 15 digits.
+  std::set<StoredCell> doubles = {};
 };
 
 /// Throws if the statement has a mistake, or exceeds a limit of syntax.hpp.

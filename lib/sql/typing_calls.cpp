@@ -34,7 +34,7 @@ Typer::Operand Typer::call(const Expression& expression, Scope& scope) {
   if (count == 1 && is_among(name, "sum avg total")) return sum(expression, std::move(arguments[0]));
   if ((count == 1 && is_among(name, "abs round")) || (count == 2 && is_among(name, "round mod")))
     return rounding(expression, arguments);
-  if (count > 1 && is_among(name, "printf format")) round_for_format(arguments);
+  if (count > 1 && is_among(name, "printf format")) convert_for_format(arguments);
   const bool is_real = is_among(name, real_functions);
   const bool is_whole = count == 1 && is_among(name, "ceil ceiling floor trunc");
   for (Operand& argument : arguments)
@@ -84,6 +84,7 @@ Typer::Operand Typer::sum(const Expression& expression, Operand argument) {
   // Fractions with many different denominators have no sum that fits, and DISTINCT compares what it gets.
   const bool divides =
       argument.steps.find_first_of({formula::divide, formula::divide_as_sqlite, '\0'}) != std::string::npos;
+  if (!expression.clauses->is_distinct) read_decimals_.erase(argument.name);
   finish(argument, divides || expression.clauses->is_distinct ? formula::exact : formula::fraction);
   if (expression.clauses->is_distinct && from.is_quoted) unquote(argument, argument);
   rewrite_.replace(expression.token, std::string(internal_prefix) + expression.name);
@@ -104,6 +105,9 @@ Typer::Operand Typer::rounding(const Expression& expression, std::vector<Operand
   if (is_round) {
     const auto& places = arguments.size() == 1 ? std::optional<std::string>("0") : arguments[1].type.literal;
     if (!places || !detail::integer_of(*places, type.scale) || type.scale > 30) type.scale = -1;
+    if (type.scale < 0 && type.is_stored && arguments.size() == 2)
+      finish(arguments[1]), wrap(arguments[1], "flotilla_places(");
+    type.scale = std::max(type.scale, -1);
     type.kind = type.is_stored || first.type.kind == Kind::decimal ? Kind::decimal
                 : type.kind == Kind::real                          ? Kind::real
                                                                    : Kind::quotient;
@@ -114,13 +118,15 @@ Typer::Operand Typer::rounding(const Expression& expression, std::vector<Operand
       return finish(first, formula::nearest), finish(arguments[1], formula::nearest), Operand{{Kind::real}};
     result = arithmetic(first, arguments[1], first.span.last + 1, formula::remainder);
     type = result.type;
-  } else if (first.steps.empty() && !first.type.is_quoted && type.kind != Kind::u64) {
+  } else if (first.steps.empty() && !first.type.is_quoted && type.kind != Kind::u64 &&
+             !(is_round && first.type.is_column && first.type.is_stored)) {
     if (arguments.size() == 2) finish(arguments[1]);
     return {type};
   } else if (arguments.size() == 2) {
     result = continued(first, arguments[1], first.span.last + 1, formula::round);
   } else {
-    result.steps = first.steps.empty() ? std::string(1, formula::operand) : first.steps;
+    begin_formula(first);
+    result.steps = first.steps;
     result.steps += is_round ? std::string{formula::zero, formula::round} : std::string{formula::absolute};
   }
   for (std::size_t token = expression.token; token < first.span.first; ++token) rewrite_.replace(token, "");
@@ -129,8 +135,8 @@ Typer::Operand Typer::rounding(const Expression& expression, std::vector<Operand
   return result;
 }
 
-/// SQLite's versions differ in how %.2f rounds a half, so a decimal is rounded before.
-void Typer::round_for_format(std::span<Operand> arguments) {
+/// SQLite's versions differ in how %.2f rounds a half, so a decimal is rounded before. %d would clamp a large integer.
+void Typer::convert_for_format(std::span<Operand> arguments) {
   if (!arguments[0].type.literal) return;
   const std::string_view format = *arguments[0].type.literal;
   std::size_t next = 1;
@@ -140,6 +146,12 @@ void Typer::round_for_format(std::span<Operand> arguments) {
     if (at == std::string_view::npos || format[at] == '*') return;
     if (format[at] == '%') continue;
     Operand& argument = arguments[next++];
+    if (is_among(format.substr(at, 1), "d i u x X o f e E g G")) decode_json(argument);
+    if (is_among(format.substr(at, 1), "d i u x X o") && argument.type.kind == Kind::u64) {
+      finish(argument);
+      if (argument.type.is_quoted) unquote(argument, argument);
+      wrap(argument, "flotilla_signed(");
+    }
     const std::string_view options = format.substr(begin, at - begin);
     unsigned places = 6;
     if (const std::size_t point = options.find('.');
@@ -148,8 +160,8 @@ void Typer::round_for_format(std::span<Operand> arguments) {
       continue;
     if (argument.type.kind != Kind::decimal && argument.type.kind != Kind::quotient) continue;
     rewrite_.wrap(argument.span, "", fmt::format(", {}", places));
-    argument.steps = (argument.steps.empty() ? std::string(1, formula::operand) : argument.steps) +
-                     std::string{formula::operand, formula::round};
+    begin_formula(argument);
+    argument.steps += {formula::operand, formula::round};
   }
 }
 
@@ -177,15 +189,21 @@ Type Typer::time_function(const std::string& name, std::span<Operand> arguments)
           fmt::format("strftime() has no %{} in this SQLite, so it would give NULL. All versions have %Y, %m, %d, %H, "
                       "%M, %S, %f, %j, %w, %W and %s",
                       *letter));
+    if (arguments[0].type.is_time() && arguments.size() > 1)
+      note(fmt::format("strftime() takes its format first. Write strftime({}, {})", source_of(arguments[1]),
+                       source_of(arguments[0])));
     arguments = arguments.subspan(1);
   }
   bool has_fraction = false;
   for (std::size_t at = 0; at < arguments.size(); ++at) {
     const Type& type = arguments[at].type;
     if (at == 0 || name == "timediff") {
+      decode_json(arguments[at]);
+      const bool is_constant = type.kind == Kind::text && type.constant != Type::Constant::no;
+      if (is_constant) wrap(arguments[at], "flotilla_time_for_sqlite(");
       const bool has_seconds = type.kind == Kind::notated ? type.column->kind == Column::Kind::time
                                                           : type.kind == Kind::moment && type.spelling.empty();
-      if (has_seconds) wrap(arguments[at], "flotilla_within_second(");
+      if (has_seconds || is_constant) wrap(arguments[at], "flotilla_within_second(");
     } else if (type.literal) {
       if (!is_time_modifier(*type.literal, context_.sqlite_version)) note(modifier_mistake(*type.literal));
       has_fraction = has_fraction || folded_name(*type.literal).starts_with("subsec");

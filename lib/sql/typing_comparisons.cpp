@@ -148,6 +148,16 @@ void Typer::compare(std::span<Operand> operands, Comparison how) {
     return std::ranges::any_of(operands, [&](const Operand& one) { return one.type.*member == wanted; });
   };
   const bool has_collation = has(Collation::chosen, &Type::collation);
+  // The result of -> stays a text only if it is compared with other JSON, in a way that suits its spelling.
+  const auto needs_value = [how](const Operand& one) {
+    const Type& type = one.type;
+    if (type.encoded) return how == Comparison::order && type.encoded->is_quoted;
+    if (type.literal && type.kind == Kind::text) return !type.literal->starts_with('"') && type.literal != "null";
+    return type.is_number() || type.is_time() || (how == Comparison::order && type.constant != Type::Constant::no);
+  };
+  for (Operand& operand : std::ranges::any_of(operands, needs_value) ? operands : std::span<Operand>()) {
+    if (operand.type.encoded && !operand.type.encoded->is_unread) decode_json(operand);
+  }
   const auto quoted = std::ranges::find_if(operands, [](const Operand& one) { return one.type.is_quoted; });
   if (quoted != operands.end()) {
     // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): the loop changes the original
@@ -172,7 +182,8 @@ void Typer::check_pair(const Operand& one, const Operand& other, Comparison how)
                     "with a literal path, or write CAST({0} AS NUMERIC)",
                     source_of(one)));
   if (is_unfit(type, other.type, is_order)) {
-    const auto number = other.type.is_number() ? type.column->stored_number() : std::nullopt;
+    const auto number =
+        other.type.is_number() && type.column->name != json_part_name ? type.column->stored_number() : std::nullopt;
     note(fmt::format("cannot compare {} with {}: it takes {}{}", source_of(one), source_of(other), type.column->form(),
                      number ? ". The stored number is in the column " + number->name : ""));
   }
@@ -287,7 +298,7 @@ void Typer::compare_moments(std::span<Operand> operands, Comparison how) {
 }
 
 std::string Typer::collation_of(const Type& type) {
-  if (type.kind != Kind::notated) return type.is_quoted ? "flotilla_number" : "flotilla_time";
+  if (type.kind != Kind::notated) return type.is_quoted || type.encoded ? "flotilla_number" : "flotilla_time";
   return notations_.emplace(type.column->notation->name(), type.column->notation).first->first;
 }
 
@@ -310,7 +321,8 @@ void Typer::collate(Operand& operand, bool is_order, Field* named) {
     return;
   }
   const bool sorts_as_text = type.kind == Kind::moment || !is_order;
-  if ((type.kind != Kind::notated && type.kind != Kind::moment && !type.is_quoted) ||
+  const bool has_decimals = type.is_quoted || (is_order && type.encoded && type.encoded->kind == Kind::decimal);
+  if ((type.kind != Kind::notated && type.kind != Kind::moment && !has_decimals) ||
       (sorts_as_text && !type.spelling.empty()))
     return;
   wrap(operand, "(", ") COLLATE " + collation_of(type));

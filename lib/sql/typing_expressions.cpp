@@ -50,6 +50,7 @@ void Typer::wrap(Operand& operand, const std::string& before, std::string_view a
   if (operand.selected != nullptr) operand.selected->insert(0, before).append(after);
   const bool has_added = operand.type.collation == Collation::added;
   operand.type = operand.type.computed();
+  operand.name = nullptr;
   if (has_added) operand.type.collation = Collation::added;
 }
 
@@ -75,7 +76,7 @@ Typer::Operand Typer::value(const Expression& expression, Scope& scope) {
 
 void Typer::finish(Operand& operand, formula::Outcome wanted) {
   if (operand.steps.empty()) return;
-  const bool is_exact = operand.type.kind == Kind::decimal && operand.type.is_stored;
+  const bool is_exact = operand.type.is_stored_decimal();
   const formula::Outcome outcome = wanted == formula::fraction || is_exact ? wanted
                                    : operand.type.kind == Kind::u64        ? formula::large
                                                                            : formula::nearest;
@@ -83,10 +84,27 @@ void Typer::finish(Operand& operand, formula::Outcome wanted) {
        fmt::format("flotilla_calculate('{}{}', ", static_cast<char>(outcome), std::exchange(operand.steps, {})));
 }
 
+void Typer::begin_formula(Operand& operand) {
+  if (!operand.steps.empty()) return;
+  operand.steps.assign(1, formula::operand);
+  read_decimals_.erase(operand.name);
+}
+
+void Typer::decode_json(Operand& operand) {
+  const std::shared_ptr<const Type> encoded = operand.type.encoded;
+  if (!encoded) return;
+  wrap(operand, "((", ") ->> '$')");
+  const Collation collation = operand.type.collation;
+  operand.type = *encoded;
+  operand.type.collation = collation;
+  if (std::exchange(operand.type.is_unread, false))
+    wrap(operand, fmt::format("flotilla_number('{}', 'an integer', ", static_cast<char>(formula::large)));
+}
+
 Typer::Operand Typer::open_by_kind(const Expression& expression, Scope& scope) {
   switch (expression.kind) {
     case Expression::Kind::literal: return {literal(expression)};
-    case Expression::Kind::column: return {column(expression, scope)};
+    case Expression::Kind::column: return column(expression, scope);
     case Expression::Kind::unary: return unary(expression, scope);
     case Expression::Kind::binary: return binary(expression, scope);
     case Expression::Kind::cast: return {cast(expression, scope)};
@@ -144,24 +162,31 @@ Type Typer::literal(const Expression& expression) {
   return type;
 }
 
-Type Typer::column(const Expression& expression, const Scope& scope) {
+Typer::Operand Typer::column(const Expression& expression, const Scope& scope) {
+  const auto found = [&](const Type& type) {
+    if (type.is_column && type.is_stored_decimal()) read_decimals_[&expression] = {type.relation, type.column->cell};
+    return Operand{.type = type, .name = &expression};
+  };
   for (const Scope* level = &scope; level != nullptr; level = level->outer) {
     if (const Field* const field = find_column(expression, *level))
-      return expression.table.empty() ? field->joined.value_or(field->type) : field->type;
+      return found(expression.table.empty() ? field->joined.value_or(field->type) : field->type);
     for (const Field& result : level->results) {
       if (!expression.table.empty() || !result.has_alias || result.name != expression.name) continue;
-      if (result.type.collation == Collation::added) ++added_collations_;
-      result.is_used = true;
-      return result.type;
+      if (result.type.collation == Collation::added || !result.steps.empty()) ++added_collations_;
+      if (result.steps.empty()) return found(result.type);
+      // SQLite replaces the alias by the result, which may be packed and have a collation for that.
+      rewrite_.wrap(expression.span, "(flotilla_unpacked(", ") COLLATE BINARY)");
+      return {result.type, {}, std::string(1, formula::operand)};
     }
   }
-  if (is_among(expression.name, "true false")) return boolean_type();
-  if (expression.name == "current_date") return {.kind = Kind::moment, .spelling = "date"};
-  if (expression.name == "current_timestamp") return {.kind = Kind::moment, .spelling = "datetime"};
-  return {.collation = Collation::other};
+  if (is_among(expression.name, "true false")) return {boolean_type()};
+  if (expression.name == "current_date") return {{.kind = Kind::moment, .spelling = "date"}};
+  if (expression.name == "current_timestamp") return {{.kind = Kind::moment, .spelling = "datetime"}};
+  return {{.collation = Collation::other}};
 }
 
 void Typer::require_number(Operand& operand) {
+  decode_json(operand);
   const Type& type = operand.type;
   if (type.tick != 0) unquote(operand, operand);
   if (type.is_time()) {
@@ -189,8 +214,7 @@ Typer::Operand Typer::unary(const Expression& expression, Scope& scope) {
     if (operand.type.kind == Kind::u64) wrap(operand, "flotilla_signed(");
     return {{.kind = Kind::integer, .scale = 0}};
   }
-  if (operand.steps.empty() && (operand.type.kind == Kind::u64 || operand.type.is_quoted))
-    operand.steps.assign(1, formula::operand);
+  if (operand.type.kind == Kind::u64 || operand.type.is_quoted) begin_formula(operand);
   if (!operand.steps.empty()) rewrite_.replace(expression.token, ""), operand.steps.push_back(formula::negate);
   Type type{.kind = operand.type.is_number() ? operand.type.kind : Kind::number,
             .scale = operand.type.scale,
@@ -211,7 +235,9 @@ Typer::Operand Typer::binary(const Expression& expression, Scope& scope) {
   if (sign == "->>") return {json_part(left, right)};
   if (sign == "->") {
     const Type part = json_part(left, right);
-    return {part.kind == Kind::json || part.kind == Kind::opaque ? part : Type{Kind::text}};
+    if (part.kind == Kind::json || part.kind == Kind::opaque) return {part};
+    const bool may_have_quotes = part.is_quoted || part.is_unread || part.is_time();
+    return {{.kind = Kind::text, .encoded = may_have_quotes ? std::make_shared<const Type>(part) : nullptr}};
   }
   if (is_among(sign, "and or")) return {boolean_type()};
   for (Operand* operand : {&left, &right}) {
@@ -255,11 +281,9 @@ Typer::Operand Typer::continued(Operand left, Operand right, std::size_t sign, c
   };
   while (count(left) + count(right) > formula::operands_max)
     finish(count(left) > count(right) ? left : right, formula::fraction);
-  std::string steps;
-  for (const Operand* operand : {&left, &right})
-    steps += operand->steps.empty() ? std::string(1, formula::operand) : operand->steps;
+  begin_formula(left), begin_formula(right);
   rewrite_.replace(sign, ",");
-  return {{}, {left.span.first, right.span.last}, steps + step};
+  return {{}, {left.span.first, right.span.last}, left.steps + right.steps + step};
 }
 
 Type Typer::json_part(const Operand& json, const Operand& path) {
@@ -278,6 +302,8 @@ Type Typer::cast(const Expression& expression, Scope& scope) {
                       : has("real", "floa", "doub") ? Kind::real
                                                     : Kind::number;
   Operand from = open(expression.operands[0], scope);
+  if (wanted != Kind::text && wanted != Kind::blob) decode_json(from);
+  if (wanted == Kind::real && from.type.is_column && from.type.is_stored_decimal()) begin_formula(from);
   finish(from, wanted == Kind::real ? formula::nearest : wanted == Kind::integer ? formula::compared : formula::exact);
   Type type{.kind = wanted, .scale = wanted == Kind::integer ? 0 : -1};
   const Collation collation = from.type.collation;
@@ -289,6 +315,17 @@ Type Typer::cast(const Expression& expression, Scope& scope) {
     // Any other operand may be a number, such as a year or a Unix time, which the cast leaves whole.
     from.type.is_time() ? note(mistake)
                         : wrap(from, fmt::format("flotilla_only_number({}, ", in_sql_quotes(mistake, '\'')));
+  }
+  const bool is_ours = from.type.kind == Kind::notated || from.type.kind == Kind::json;
+  if (wanted == Kind::number && is_ours && has("uuid", "json"))
+    note(fmt::format("SQLite has no type {1}, so CAST({0} AS {1}) would give a number. Write {0} without the CAST",
+                     source_of(from), expression.name));
+  // The type's last tokens may be such as `(10, 2)`. With only one number, it has no places.
+  if (const std::size_t close = expression.span.last - 1;
+      wanted == Kind::number && has("numeric", "dec") && from.type.is_stored && tokens_[close].is(")")) {
+    unsigned places = 0;
+    if (!tokens_[close - 2].is(",") || detail::integer_of(tokens_[close - 1].text, places))
+      wrap(from, fmt::format("flotilla_within_places({}, ", places));
   }
   if (from.type.tick != 0 && type.is_number()) unquote(from, from);
   if (from.type.kind == Kind::u64 && (wanted == Kind::integer || wanted == Kind::number))

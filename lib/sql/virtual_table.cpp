@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 #include <sqlite3.h>
 
+#include "flotilla/model/decimal.hpp"
 #include "sql/notation.hpp"
 #include "sql/session.hpp"
 #include "sql/typing.hpp"
@@ -142,12 +143,23 @@ void give_terminated(std::string_view text, sqlite3_context* to) {
   sqlite3_result_text(to, copy.data(), -1, SQLITE_TRANSIENT);
 }
 
+/// See TypedStatement::doubles.
+Datum shown_or_packed(VirtualCursor& cursor, const Column& column) {
+  Cell& cell = cursor.scan.cell(column.cell);
+  if (column.kind != Column::Kind::decimal || cell.is_null) return column.show(cell, cursor.storage);
+  const std::int64_t units = column.integer_of(cell.rank);
+  if (const auto real = real_of_units(units, column.scale)) return Datum::of_real(*real);
+  if (cursor.session.prepared->doubles.contains({&cursor.relation, column.cell})) refuse_long_value(column.name);
+  const Number number{units, detail::power_of_ten(column.scale), 0, Number::Form::fraction};
+  return {.type = Datum::Type::blob, .bytes = cursor.storage = packed(number)};
+}
+
 [[gnu::noinline]] void give_other(VirtualCursor& cursor, std::size_t at, sqlite3_context* to) {
   const std::vector<Column>& columns = cursor.relation.columns;
   if (const auto& markers = cursor.relation.null_markers; at - columns.size() < markers.size())
     return sqlite3_result_int(to, cursor.scan.cell(markers[at - columns.size()]).is_null ? 1 : 0);
   const Datum value = at < columns.size()
-                          ? columns[at].show(cursor.scan.cell(columns[at].cell), cursor.storage)
+                          ? shown_or_packed(cursor, columns[at])
                           : Datum{.type = Datum::Type::blob, .bytes = cursor.storage = cursor.scan.identity()};
   const char* const bytes = value.bytes.empty() ? "" : value.bytes.data();
   const auto size = static_cast<int>(std::min<std::size_t>(value.bytes.size(), value_bytes_limit + 1));

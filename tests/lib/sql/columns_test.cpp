@@ -114,6 +114,13 @@ TEST_CASE_FIXTURE(Shop, "sql: a decimal with more digits than a double has is ne
                       {"SELECT sum(total) FROM orders WHERE key IN (1, 6)", "_units"}});
   check_rows(txn, {{"SELECT total_units FROM orders WHERE total = '1234567890123456.78'", "[123456789012345678]"},
                    {"SELECT sum(total_units) FROM orders WHERE key IN (1, 6)", "[100000000000000010]"}});
+  const std::string product = "SELECT sum(total * 3) FROM orders WHERE key IN (1, 5)";
+  CHECK(sql::select<Money>(txn, product) == std::vector{Money::from_units(370'370'367'037'037'064)});
+  CHECK(sql::select<double>(txn, product) == std::vector{3'703'703'670'370'370.64});
+  CHECK(sql::run(txn, product).value().rows[0][0] == sql::Value(3'703'703'670'370'370.64));
+  CHECK_SAYS(sql::select<std::int64_t>(txn, "SELECT total * 10 FROM orders WHERE key = 5"), "cannot hold");
+  CHECK(sql::select<std::int64_t>(txn, "SELECT total * 100 FROM orders WHERE key = 5") ==
+        std::vector<std::int64_t>{123'456'789'012'345'678});
 }
 
 TEST_CASE_FIXTURE(Shop, "sql: keys and indexes serve conditions and orders") {
@@ -174,6 +181,24 @@ TEST_CASE_FIXTURE(Shop, "sql: a text key equals each spelling of a UUID or an en
               {"state = n.key", "[1],[2],[3]"},
               {"NOT n.key <> state", "[1],[2],[3]"}},
              "SELECT o.key FROM orders o CROSS JOIN notes n ON ");
+}
+
+TEST_CASE_FIXTURE(Shop, "sql: a join to a text key needs neither a scan nor the memory for a hash table") {
+  constexpr int count = 30'000;  // a scan for each row would exceed the time limit
+  REQUIRE_OK(bench.run([](WriteTxn& write) {
+    for (int key = 0; key < count; ++key) {
+      const auto id = model::Uuid::parse(fmt::format("abcdef{:026x}", key)).value();
+      const auto day = std::chrono::year_month_day(std::chrono::sys_days(std::chrono::days(key)));
+      orders(write).put(key, {.day = day, .payment = id});
+      write.table("notes").put(id.text(), "");
+      write.table("notes").put(fmt::format("{}-{}-{}", int{day.year()}, unsigned{day.month()}, unsigned{day.day()}),
+                               "");
+    }
+  }));
+  for (const std::string column : {"payment", "day"}) {
+    CHECK(shown(sql::run(bench.read(), "SELECT count(*) FROM orders CROSS JOIN notes n ON n.key = " + column, {},
+                         {.memory_bytes = 1 << 20})) == "[30000]");
+  }
 }
 
 constexpr auto lines = model::table<std::pair<int, int>, int>("lines");
@@ -286,7 +311,8 @@ TEST_CASE("sql: answers are right at each moment of a layout, an index build and
            {"SELECT key FROM articles WHERE key < -297 ORDER BY key", "[-299],[-298]"},
            {"SELECT count(*) FROM [articles.by_author]", "[300]"}});
   check_refused(life.txn(), {{"SELECT * FROM posts", "renamed posts to articles"},
-                             {"SELECT * FROM [posts.by_author]", "was dropped"}});
+                             {"SELECT * FROM [posts.by_author]", "was dropped"},
+                             {"SELECT count(*) FROM [posts.by_author]", "was dropped"}});
 }
 
 TEST_CASE("sql: a row of another type is an error that names it") {

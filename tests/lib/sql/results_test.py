@@ -85,7 +85,7 @@ class Results(LedgerCase):
         with contextlib.closing(sqlite3.connect(self.files / 'all.sqlite')) as file:
             self.assertEqual(file.execute('PRAGMA integrity_check').fetchall(), [('ok',)])
             self.assertEqual(file.execute("SELECT name FROM sqlite_master WHERE type = 'table' ORDER BY 1").fetchall(),
-                             [('indexed_lines',), ('lines',), ('links',)])
+                             [('indexed_lines',), ('labels',), ('lines',), ('links',), ('words',)])
             types = dict(file.execute("SELECT name, type FROM pragma_table_info('lines')"))
             self.assertEqual([types[name] for name in ('key', 'price', 'rebate', 'placed', 'day', 'gift', 'weight')],
                              ['INTEGER', 'DECIMAL(18,2)', 'TEXT', 'TIMESTAMP', 'DATE', 'BOOLEAN', 'REAL'])
@@ -97,6 +97,36 @@ class Results(LedgerCase):
             self.assertEqual(file.execute('SELECT * FROM result').fetchall(), [('2026-01-31', 12.5)])
         self.assertIn('--sql', self.verb('export', 'plain', self.files / 'plain.sqlite', status=1))
         self.assertIn('pipe', self.verb('export', '--all', '--format', 'sqlite', status=1))
+
+    def test_a_sqlite_file_spells_times_as_sqlite_does(self) -> None:
+        self.fill([{'sent': '2026-01-31T10:30:00Z'}], ['lines'])
+        self.verb('export', 'lines', self.files / 'table.sqlite')
+        self.verb('export', '--sql', 'SELECT * FROM lines', self.files / 'result.sqlite')
+        for name, table in ('table', 'lines'), ('result', 'result'):
+            with contextlib.closing(sqlite3.connect(self.files / f'{name}.sqlite')) as file:
+                self.assertEqual(file.execute(f"SELECT placed, sent FROM {table} WHERE placed < '2026-01-31 12:00'")
+                                 .fetchall(), [('2026-01-31 10:30:00.000000', '2026-01-31 10:30:00')])
+
+    def test_a_sqlite_file_has_a_blob_for_a_text_that_is_no_utf8(self) -> None:
+        self.verb('export', '--sql', "SELECT CAST(x'ff' AS TEXT)", self.files / 'bytes.sqlite')
+        with contextlib.closing(sqlite3.connect(self.files / 'bytes.sqlite')) as file:
+            self.assertEqual(file.execute('SELECT * FROM result').fetchall(), [(b'\xff',)])
+
+    def test_a_long_sum_leaves_exactly_or_as_the_nearest_double(self) -> None:
+        self.fill([{'price': '123456789012.30', 'rate': '1.0001'}], ['lines'])
+        statement = 'SELECT sum(price * rate) s FROM lines'
+        self.assertEqual(self.verb('sql', '--format', 'jsonl', statement), '{"s":"123469134691.201230"}\n')
+        self.assertEqual(self.verb('sql', '--csv', statement), f's\n{123469134691.201230}\n')
+        self.verb('export', '--sql', statement, self.files / 'sum.sqlite')
+        with contextlib.closing(sqlite3.connect(self.files / 'sum.sqlite')) as file:
+            self.assertEqual(file.execute('SELECT s FROM result').fetchall(), [('123469134691.201230',)])
+
+    def test_a_list_of_words_keeps_the_word_that_is_its_heading(self) -> None:
+        self.verb('import', 'words', '-', given='key\napple\nkey\n')
+        right = '"key"\n"apple"\n"key"\n'
+        self.assertEqual(self.verb('export', 'words', '--format', 'plain-csv'), right)
+        self.assertIn('2 rows', self.verb('import', 'words', '-', '--replace', given=right))
+        self.assertIn('2 rows', self.verb('import', 'links', '-', given='playlist,track\n1,2\nplaylist,track\n1,3\n'))
 
     def test_a_table_of_keys_has_its_natural_file(self) -> None:
         for given in ('playlist,track\n1,2\n', 'playlist,track,value\n1,3,{}\n', '{"playlist":1,"track":4}\n',

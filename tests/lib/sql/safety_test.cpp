@@ -7,6 +7,8 @@
 #include "flotilla/model/sign_ins.hpp"
 #include "lib/sql/shop.hpp"
 #include "model/remote.hpp"
+#include "sql/results.hpp"
+#include "sql/typing.hpp"
 #include "state/txn/query_scope.hpp"
 
 namespace flotilla::sql_test::safety {
@@ -178,6 +180,30 @@ TEST_CASE_FIXTURE(Served, "sql: time and the size of a result are limited") {
   CHECK(fails_with(strict[0].query(sql::statement, endless + "SELECT count(*) FROM n", {}), Errc::command_failed,
                    "limit of 20 ms"));
   CHECK(fails_with(test::Cluster(1)[0].query(sql::statement, "SELECT 1", {}), Errc::unknown_command, "model::sql"));
+}
+
+TEST_CASE("sql: the time limit leaves out the wait for a caller that takes parts") {
+  model_test::Workbench bench;
+  const ReadTxn txn = bench.read();
+  detail::QueryScope scope(
+      txn, {}, [] { return std::optional<Error>(); }, false);
+  const auto ready = std::chrono::steady_clock::now() + 1500ms;
+  scope.offer_part = [ready](std::string_view) { return std::chrono::steady_clock::now() > ready; };
+  REQUIRE_OK(sql::answer(txn, "SELECT 1", {}, {.time = 1s}, true));
+}
+
+TEST_CASE("sql: the typing pass limits its own recursion, whatever SQLite allows") {
+  const auto typed = [](const std::string& text) { return sql::with_types(text, {{}}); };
+  CHECK_THROWS_WITH(typed("SELECT " + std::string(300, '(') + "1" + std::string(300, ')')),
+                    doctest::Contains("200 levels of nesting"));
+  std::string sum = "SELECT 1";
+  std::string chain = "WITH t0 AS (SELECT 1)";
+  for (int level = 1; level <= 1500; ++level) {
+    sum += "+1";
+    chain += fmt::format(", t{} AS (SELECT * FROM t{})", level, level - 1);
+  }
+  CHECK_THROWS_WITH(typed(sum), doctest::Contains("1000 levels of operators"));
+  CHECK_THROWS_WITH(typed(chain + " SELECT * FROM t1500"), doctest::Contains("too many levels"));
 }
 
 TEST_CASE("sql: memory is limited") {

@@ -56,23 +56,106 @@ class Types(LedgerCase):
                    'WHERE n < 3 AND key = 1) SELECT due * 3 FROM t', '0 0.3 0.6 0.9')
         self.assertEqual(self.result('SELECT price  - rebate FROM lines')['columns'], ['price  - rebate'])
 
-    def test_a_result_with_more_than_15_digits_is_refused_unless_it_is_rounded_or_compared(self) -> None:
+    def test_an_inner_result_with_more_than_15_digits_is_refused_unless_it_is_rounded_or_compared(self) -> None:
         self.fill([{'price': '123456789012.34', 'rate': '1.0001'}])
-        self.refused('SELECT price * rate FROM @', r'round\(')
-        self.refused('SELECT sum(price * rate) FROM @', r'round\(')
+        self.refused('SELECT max(price * rate) FROM @', r'round\(')
+        self.refused('SELECT (SELECT sum(price * rate) FROM @)', r'round\(')
         self.check('SELECT round(sum(price * rate), 2) FROM @', '123469134691.24')
         self.keys('price + 0.000001 > price', '1')
         self.keys('price * rate + 0.000001 > price * rate', '1')
         self.refused('SELECT key FROM @ WHERE rate = 1.00010000000000000001', 'quotes')
         self.refused('SELECT sum(key) OVER (ORDER BY price RANGE 0.1 PRECEDING) FROM @', '_units')
 
-    def test_a_long_result_is_shown_if_a_double_has_all_its_digits(self) -> None:
-        self.fill([{'price': '5256225708.87', 'rate': '1.0001'}])
-        self.check('SELECT sum(price * rate) AS charge FROM @ GROUP BY album ORDER BY charge', '5256751331.440887')
-        self.check('SELECT DISTINCT price * rate FROM @ ORDER BY price * rate', '5256751331.440887')
-        # A further calculation would take that double for an approximate number.
+    def test_a_long_result_keeps_all_its_digits(self) -> None:
+        self.fill([{'price': '123456789012.34', 'rate': '1.0001', 'rebate': '0.01'},
+                   {'price': '123456789012.34', 'rate': '1.0001', 'album': 1}, {'refund': '0.00'}, {}])
+        charge = 'price * rate + rebate * 0.0001'
+        more, less = '123469134691.241235', '123469134691.241234'  # they have the same double
+        self.check(f'SELECT sum({charge}), -sum({charge}) FROM @', '246938269382.482469,-246938269382.482469')
+        for order in 'charge', '1', charge, '1 COLLATE BINARY', '(charge) COLLATE NOCASE', '-charge DESC':
+            self.check(f'SELECT {charge} AS charge FROM @ ORDER BY {order}', f'0.0 0.0 {less} {more}')
+        self.check(f'SELECT key FROM @ ORDER BY {charge} DESC, key DESC', '1 2 4 3')
+        self.check(f'SELECT {charge} AS c, count(*) FROM @ GROUP BY c HAVING c > 0 ORDER BY 1', f'{less},1 {more},1')
+        self.check(f'SELECT {charge} AS c FROM @ WHERE c - price = 12345678.901234', less)
+        self.check(f"SELECT DISTINCT {charge} AS c FROM @ WHERE printf('%.0f', c) || '' < '1'", '0.0')
+        self.check('SELECT DISTINCT coalesce(refund, 0) + 1 FROM @ WHERE key > 2', '1.0')
+        for order in '1', '1 COLLATE BINARY':
+            self.check(f'SELECT NULL UNION SELECT {charge} FROM @ UNION SELECT -{charge} FROM @ WHERE key = 2 '
+                       f'ORDER BY {order}', f'None -{less} 0.0 {less} {more}')
+        # These would need the decimal as a double.
         self.refused('SELECT charge - price FROM (SELECT price, price * rate AS charge FROM @)', r'round\(')
-        self.refused('SELECT price * rate AS charge FROM @ WHERE charge - price = 525622.570887', r'round\(')
+        self.refused("SELECT price * rate FROM @ UNION ALL SELECT 'none'", r'round\(')
+        self.refused('SELECT price * price * price * price FROM @', r'round\(')
+        self.refused("SELECT (hash + '1.0') / 11 * price FROM @", r'round\(')
+
+    def test_a_long_stored_decimal_is_refused_only_where_a_double_must_hold_it(self) -> None:
+        self.fill([{'rebate': '1234567890123456.78', 'extra': part('a', '1234567890123456.78')}, {'rebate': '0.10'}])
+        self.check('SELECT round(sum(rebate) / 1000, 2), round(avg(rebate)) FROM @',
+                   '1234567890123.46,617283945061728.0')
+        self.check("SELECT rebate - 1234567890123456, round(rebate, 1), CAST(rebate AS REAL) > 1e15, extra->>'price' "
+                   'FROM @ WHERE key = 1', '0.78,1234567890123456.8,1,1234567890123456.78')
+        self.assertIsInstance(self.result("SELECT extra->>'price' FROM lines")['rows'][0][0], str)
+        for statement in ('SELECT * FROM @', 'SELECT sum(rebate) FROM @', 'SELECT count(*), max(rebate) FROM @',
+                          'SELECT rebate + 0 FROM @ WHERE -rebate < 0', 'SELECT count(DISTINCT rebate) FROM @',
+                          'SELECT sum(DISTINCT rebate) > 0 FROM @', 'SELECT count(*) FROM (SELECT DISTINCT * FROM @)',
+                          'SELECT count(x) FROM @ LEFT JOIN (SELECT 0.1 AS rebate, 1 AS x) USING (rebate)'):
+            self.refused(statement, '_units')
+        self.assertEqual(self.verb('sql', '--format', 'plain-csv', 'SELECT rebate, sum(rebate) OVER () s FROM lines'),
+                         '"rebate",s\n1234567890123456.78,1234567890123456.88\n0.10,1234567890123456.88\n')
+        for statement in ('SELECT key, rebate FROM lines ORDER BY 2', 'SELECT rebate FROM lines ORDER BY +1',
+                          'SELECT DISTINCT rebate FROM lines', 'SELECT rebate FROM lines UNION SELECT 1'):
+            self.assertIn('rebate_units', self.verb('sql', '--format', 'csv', statement, status=1))
+
+    def test_a_number_or_a_time_keeps_its_value_after_a_single_arrow(self) -> None:
+        self.fill([{'extra': part('a', '9.00', hash=str(LARGE))}, {'extra': part('b', '100.10', hash=1)}, {}])
+        self.check("SELECT sum(extra->'price'), sum(coalesce(extra->'price', 1) * 2), max(extra->'price'), "
+                   "sum(extra->'hash'), max(date(extra->'at')), max(printf('%.1f', extra->'price')) FROM @",
+                   f'109.1,220.2,"100.10",{LARGE + 1},2026-01-31,9.0')
+        self.check("SELECT extra->'price' FROM @ ORDER BY 1", 'None "9.00" "100.10"')
+        for condition in ("extra->'price' > 100", "CAST(extra->'price' AS NUMERIC) > 100", "extra->'price' = '100.10'",
+                          "extra->'price' = '\"100.10\"'", "extra->'hash' = '1'",
+                          "extra->'at' > '2026-01-31' AND key > 1"):
+            self.keys(condition, '2')
+
+    def test_a_conversion_that_would_spoil_a_value_is_refused(self) -> None:
+        self.fill([{'price': '411.06', 'rate': '0.1950', 'hash': str(LARGE), 'extra': part('a', '1.00')}])
+        for expression, words in {
+                'CAST(price * rate AS NUMERIC(10, 2))': r'round\(..., 2\)', 'CAST(price AS DECIMAL(10))': '0 places',
+                'CAST(payment AS UUID)': 'no type uuid', "CAST(extra AS JSONB)->>'price'": 'no type jsonb',
+                'round(price, -1)': 'negative', 'round(price * rate, -quantity)': 'negative',
+                "printf('%s %d', 1, hash)": 'too large', "printf('%x', hash + 1)": 'too large',
+                "strftime(day, '%Y')": r"strftime\('%Y', day\)", "extra->>'at' > 1": 'in UTC$'}.items():
+            self.refused(f'SELECT {expression} FROM @', words)
+        # SQLite's rules still hold for its own types.
+        self.check("SELECT CAST(price AS NUMERIC(10, 2)), CAST(7 AS DECIMAL(10, 2)) / 2, round(1234, -2), "
+                   "printf('%s %d', hash, hash % 10) FROM @", f'411.06,3,1234.0,{LARGE} 7')
+
+    def test_functions_of_times_take_the_spellings_that_comparisons_take(self) -> None:
+        self.check("SELECT date('2026-1-5'), datetime(?), date('2026-12-31T23:59:59.9996Z', '+1 day'), "
+                   "date('12:00'), date('none')", '2026-01-05,2026-06-01 00:00:00,2027-01-01,2000-01-01,None',
+                   '2026-06-01 02:00:00+02')
+
+    def test_a_join_finds_each_spelling_through_the_key_or_an_index_of_a_text(self) -> None:
+        uuid = 'ab0c4567-e89b-12d3-a456-42661417400f'
+        self.fill([{'day': '2026-01-01', 'placed': '2026-01-01T00:00:00Z', 'payment': uuid},
+                   {'day': '2027-01-10', 'placed': '2025-12-31T23:00:00Z'}])
+        days = ['2026-01-01', '2026-1-1', '2026-01-1 0:00', '2026-1-01T00:00Z', ' 2026-01-01', '\t2026-1-1',
+                '2025-12-31 23:00-01']
+        uuids = [uuid, uuid.upper(), uuid.replace('-', ''), 'aB' + uuid[2:-1] + 'F']
+        others = ['2026-1-10', '2026-01-01x', '2026-01-02', uuid[:-1], uuid[:-1] + 'e', uuid + '0', 'ab1', '']
+        texts = [*days, *uuids, *others, *(f'other {number}' for number in range(300))]
+        self.verb('import', 'words', '-', given=''.join(json.dumps({'key': text}) + '\n' for text in texts))
+        self.verb('import', 'labels', '-', given=''.join(
+            json.dumps({'id': key, 'album': key % 2, 'text': text}) + '\n'
+            for key, text in enumerate(text for text in [*texts, None] for _ in range(4))))
+        for column, right in ('day', len(days)), ('placed', len(days)), ('payment', len(uuids)):
+            for join, count, plan in [(f'words w ON w.key = {column}', right, 'search by key (key = ?)'),
+                                      (f'labels l ON l.album = 1 AND {column} = text', 2 * right, 'text = ?)')]:
+                self.check(f'SELECT count(*) FROM @ t LEFT JOIN {join} WHERE t.key = 1', str(count))
+                self.assertIn(plan, str(self.result('EXPLAIN QUERY PLAN SELECT * FROM lines LEFT JOIN ' + join)))
+        for column, text in ('placed', '2026-01-01 00:00+01'), ('day', '2027-1-10'):
+            self.verb('import', 'words', '-', given=f'key\n{text}\n')
+            self.check(f'SELECT w.key FROM @ t LEFT JOIN words w ON w.key = {column} WHERE t.key = 2', text)
 
     def test_a_cast_to_a_date_is_refused_only_if_it_would_cut_a_text(self) -> None:
         self.fill([{'note': '1769855400'}, {'note': '2026-01-31'}])
@@ -153,6 +236,7 @@ class Types(LedgerCase):
         self.refused('SELECT CAST(placed AS DATE), count(*) FROM @ GROUP BY 1', r'date\(placed\)')
         self.refused("SELECT key FROM @ WHERE placed >= date('2026-02-03', '-1 week')", 'no modifier')
         self.refused("SELECT date(placed, '-' || ? || ' weeks') FROM @", 'no modifier', 2)
+        self.refused('SELECT count(*) OVER (ORDER BY day RANGE 7 PRECEDING) FROM @', 'unixepoch')
         self.refused("SELECT strftime('%Q', placed) FROM @", 'no %Q')
         self.refused("SELECT count(*) FILTER (WHERE gift = 'true') FROM @", 'TRUE or FALSE')
         self.refused("SELECT 1 FROM (SELECT '2026-01-31 10:30' AS placed) JOIN @ USING (placed)", 'with ON')
@@ -166,6 +250,7 @@ class Types(LedgerCase):
         self.check('SELECT hash % 10, hash + 1 FROM @ WHERE key = 2', f'7,{LARGE + 1}')
         self.check('SELECT sum(hash) FROM @', str(LARGE + 16))
         self.refused('SELECT hash * 2 FROM @', '64 bits')
+        self.refused(f'SELECT sum({2**63 - 1}) FROM @', 'integer overflow')
         self.refused('SELECT hash & 1 FROM @', 'too large')
 
     def test_extremes_nulls_and_counts_need_no_scan(self) -> None:
@@ -197,6 +282,14 @@ class Types(LedgerCase):
                                      'NULL FROM lines')['types'],
                          ['integer', 'decimal(6)', 'real', 'time', 'date', 'unsigned', 'boolean', 'text', 'json',
                           'any'])
+
+    def test_a_statement_is_typed_again_for_other_parameters(self) -> None:
+        for given, right in (3, '9'), (0.1, '0.3'), (3, '9'):
+            self.check('SELECT ? * 3', right, given)
+
+    def test_a_blob_cannot_pass_for_a_number_without_a_denominator(self) -> None:
+        self.fill([{'price': '1.50'}])
+        self.check(f"SELECT price + zeroblob(48), price + x'03{'00' * 48}' FROM @", '1.5,1.5')
 
     def test_a_statement_cannot_call_internal_functions_or_nest_without_limit(self) -> None:
         self.refused("SELECT flotilla_count('@')", 'not allowed')
