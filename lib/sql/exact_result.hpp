@@ -17,6 +17,7 @@ struct ResultForm {
   /// A caller that expects a double may get the nearest one. That is false for a stored decimal and for its sum.
   bool may_round = false;
   int scale = -1;
+  std::string stored_name = "NAME";  ///< for messages; that of the stored column, if it is one
 };
 
 struct ResultValue {

@@ -22,8 +22,8 @@ Value value_in_row(sqlite3_stmt* row, int at, const Prepared& prepared, LongDeci
   if (result.digits && !form.may_round && wanted != LongDecimals::all_digits)
     refuse(
         fmt::format("{} in the column {} has more than 15 digits, which a floating-point number would round. Use "
-                    "the columns NAME_units, or `flotilla sql --format`",
-                    *result.digits, prepared.columns[at]));
+                    "the column {}_units, or `flotilla sql --format`",
+                    *result.digits, prepared.columns[at], form.stored_name));
   return result.digits && wanted != LongDecimals::doubles ? std::move(*result.digits) : result.value.copy();
 }
 

@@ -136,7 +136,7 @@ bool Scan::enter_bounded() {
 
 bool Scan::seek_spellings(const std::vector<std::string>& beginnings) {
   for (const std::string& beginning : beginnings) list_spellings(beginning);
-  // One beginning may begin with another, as 2026-1-10 does with 2026-1-1.
+  // One beginning may begin with another, as stored: does with an enumerator named stored.
   std::ranges::sort(list_);
   const auto repeated = std::ranges::unique(list_);
   run_->budget.release(repeated.size() * listed_pair_bytes);

@@ -131,7 +131,8 @@ class TypedRows final : public Receiver, public detail::SqlFields {
   /// These two are for the value that next() has returned.
   bool is_packed() const { return forms_[positions_[next_ - 1]].is_packed; }
   Datum unpack(const Column& field, sqlite3_value* given) {
-    ResultValue result = result_value(datum_of(given), {.is_packed = true});
+    static const ResultForm any_scale{.is_packed = true};
+    ResultValue result = result_value(datum_of(given), any_scale);
     if (!result.digits || !field.is_number() || field.kind == Column::Kind::real) return result.value;
     digits_ = std::move(*result.digits);
     std::int64_t whole = 0;

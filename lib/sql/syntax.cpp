@@ -364,6 +364,8 @@ class Parser {
 }  // namespace
 
 std::shared_ptr<const Select> parse(std::span<const Token> tokens) {
+  // What a rewrite appends would become a part of such a token.
+  if (std::ranges::any_of(tokens, &Token::is_unfinished)) refuse("a quote is not closed");
   return Parser(tokens).statement();
 }
 

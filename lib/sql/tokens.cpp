@@ -45,6 +45,11 @@ std::pair<Token::Kind, std::size_t> first_token(std::string_view rest) {
   return {sign, rest.starts_with("->>") ? 3 : is_among(rest.substr(0, 2), "-> <= >= <> != == << >> ||") ? 2 : 1};
 }
 
+bool lacks_closing_quote(std::string_view token) {
+  if (token[0] == '[') return !token.ends_with(']');
+  return std::ranges::count(token, token[0] == '"' || token[0] == '`' ? token[0] : '\'') % 2 != 0;
+}
+
 std::string unquoted(std::string_view quoted) {
   std::string text;
   for (std::size_t at = 1; at + 1 < quoted.size(); at += quoted[at] == quoted[0] && quoted[0] != '[' ? 2 : 1)
@@ -84,6 +89,7 @@ std::vector<Token> tokens_of(std::string_view wording) {
     const bool has_quotes = kind == Token::Kind::text || kind == Token::Kind::quoted_name;
     Token& token = tokens.emplace_back(
         Token{kind, has_quotes ? unquoted(rest.substr(0, size)) : std::string(rest.substr(0, size)), at, at + size});
+    if (has_quotes || kind == Token::Kind::blob) token.is_unfinished = lacks_closing_quote(rest.substr(0, size));
     if (kind == Token::Kind::word || kind == Token::Kind::quoted_name) token.text = folded_name(token.text);
     if (kind == Token::Kind::parameter &&
         (rest[0] != '?' || !detail::integer_of(token.text.substr(1), token.parameter)))

@@ -18,7 +18,8 @@ struct Token {
   std::string text = {};  ///< without quotes; a word or a name is in lowercase
   std::size_t begin = 0;
   std::size_t end = 0;
-  std::size_t parameter = 0;  ///< the number of a parameter, starting at 1
+  std::size_t parameter = 0;   ///< the number of a parameter, starting at 1
+  bool is_unfinished = false;  ///< its closing quote is missing
 };
 
 /// The last token has the kind `end`.

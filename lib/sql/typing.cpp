@@ -339,6 +339,7 @@ void Typer::finish_result(Field& result, bool may_pack) {
   if (result.steps.empty() && !(result.type.is_column && result.type.is_stored_decimal())) return;
   result.form = {.is_packed = may_pack, .scale = result.type.scale};
   if (result.steps.empty()) {
+    result.form.stored_name = result.type.column->name;
     if (!may_pack) keep_double(result.type);
     if (result.expression != nullptr) read_decimals_.erase(&result.expression->bare());
     return;

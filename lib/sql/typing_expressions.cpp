@@ -172,10 +172,10 @@ Typer::Operand Typer::column(const Expression& expression, const Scope& scope) {
       return found(expression.table.empty() ? field->joined.value_or(field->type) : field->type);
     for (const Field& result : level->results) {
       if (!expression.table.empty() || !result.has_alias || result.name != expression.name) continue;
-      if (result.type.collation == Collation::added || !result.steps.empty()) ++added_collations_;
+      if (result.type.collation == Collation::added) ++added_collations_;
       if (result.steps.empty()) return found(result.type);
-      // SQLite replaces the alias by the result, which may be packed and have a collation for that.
-      rewrite_.wrap(expression.span, "(flotilla_unpacked(", ") COLLATE BINARY)");
+      // SQLite replaces the alias by the result, which may be packed.
+      rewrite_.wrap(expression.span, "flotilla_unpacked(", ")");
       return {result.type, {}, std::string(1, formula::operand)};
     }
   }

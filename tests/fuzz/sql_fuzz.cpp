@@ -40,6 +40,7 @@ extern "C" int LLVMFuzzerInitialize(int* count, char*** words) {
        "SELECT CASE state WHEN 'paid' THEN seen ELSE date(due, '+1 day') END a FROM t NATURAL FULL JOIN t u ORDER BY a",
        "SELECT avg(level) FILTER (WHERE (due, tiny) > (?, 2)) OVER (ORDER BY big RANGE 1 PRECEDING) FROM t",
        "SELECT price * 2 c, CAST(line_parts->0->'price' AS DEC(9, 2)) FROM t WHERE c > 1 ORDER BY +1 COLLATE NOCASE",
+       "SELECT price * 2 + \"the closing quote is missing ?",
        "SELECT sum(level) OVER w FROM t WINDOW w AS (ORDER BY big)",
        "SELECT min(key) FROM t WHERE CAST(huge AS INT) BETWEEN 1 AND 2 EXCEPT SELECT count(*) FROM t ORDER BY 1",
        "SELECT DISTINCT nullif(origin->>1, x'00'), mod(price, 2) FROM t ORDER BY key NULLS LAST LIMIT 1"});

@@ -183,6 +183,18 @@ TEST_CASE_FIXTURE(Shop, "sql: a text key equals each spelling of a UUID or an en
              "SELECT o.key FROM orders o CROSS JOIN notes n ON ");
 }
 
+enum class Goods : std::uint8_t { stored };
+constexpr auto goods = model::table<int, Goods>("goods");
+
+TEST_CASE("sql: a text key that has two of the sought beginnings is joined once") {
+  Workbench bench{goods};
+  REQUIRE_OK(bench.run([](WriteTxn& txn) {
+    goods(txn).put(1, Goods::stored);
+    txn.table("notes").put("stored:0", "");
+  }));
+  CHECK(ask(bench.read(), "SELECT n.key FROM goods g CROSS JOIN notes n ON n.key = g.value") == "['stored:0']");
+}
+
 TEST_CASE_FIXTURE(Shop, "sql: a join to a text key needs neither a scan nor the memory for a hash table") {
   constexpr int count = 30'000;  // a scan for each row would exceed the time limit
   REQUIRE_OK(bench.run([](WriteTxn& write) {

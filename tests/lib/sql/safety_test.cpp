@@ -197,7 +197,7 @@ TEST_CASE("sql: the typing pass limits its own recursion, whatever SQLite allows
   CHECK_THROWS_WITH(typed("SELECT " + std::string(300, '(') + "1" + std::string(300, ')')),
                     doctest::Contains("200 levels of nesting"));
   std::string sum = "SELECT 1";
-  std::string chain = "WITH t0 AS (SELECT 1)";
+  std::string chain = "WITH t0 AS (SELECT * FROM other)";
   for (int level = 1; level <= 1500; ++level) {
     sum += "+1";
     chain += fmt::format(", t{} AS (SELECT * FROM t{})", level, level - 1);

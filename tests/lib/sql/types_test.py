@@ -54,6 +54,8 @@ class Types(LedgerCase):
         self.check('SELECT price - rebate FROM @ UNION SELECT 5.05 ORDER BY price - rebate', '5.05 80.75')
         self.check('WITH RECURSIVE t(n, due) AS (SELECT 0, 0 UNION ALL SELECT n + 1, due + rate FROM t, @ '
                    'WHERE n < 3 AND key = 1) SELECT due * 3 FROM t', '0 0.3 0.6 0.9')
+        self.check('WITH RECURSIVE t(n, a, b) AS (SELECT 0, 0, 0 UNION ALL SELECT n + 1, rate, a * 3 FROM t, @ '
+                   'WHERE n < 2 AND key = 1) SELECT b FROM t', '0 0 0.3')
         self.assertEqual(self.result('SELECT price  - rebate FROM lines')['columns'], ['price  - rebate'])
 
     def test_an_inner_result_with_more_than_15_digits_is_refused_unless_it_is_rounded_or_compared(self) -> None:
@@ -77,7 +79,10 @@ class Types(LedgerCase):
         self.check(f'SELECT key FROM @ ORDER BY {charge} DESC, key DESC', '1 2 4 3')
         self.check(f'SELECT {charge} AS c, count(*) FROM @ GROUP BY c HAVING c > 0 ORDER BY 1', f'{less},1 {more},1')
         self.check(f'SELECT {charge} AS c FROM @ WHERE c - price = 12345678.901234', less)
-        self.check(f"SELECT DISTINCT {charge} AS c FROM @ WHERE printf('%.0f', c) || '' < '1'", '0.0')
+        self.check(f"SELECT DISTINCT {charge} AS c FROM @ WHERE printf('%.0f', c) < '1'", '0.0')
+        # These texts look like packed numbers, which are in the other order.
+        self.check(f"SELECT {charge} AS c FROM @ WHERE printf('%.0s', round(c)) || ? < ?", '',
+                   '\2baaaaaaa', '\2abaaaaaa')
         self.check('SELECT DISTINCT coalesce(refund, 0) + 1 FROM @ WHERE key > 2', '1.0')
         for order in '1', '1 COLLATE BINARY':
             self.check(f'SELECT NULL UNION SELECT {charge} FROM @ UNION SELECT -{charge} FROM @ WHERE key = 2 '
@@ -237,6 +242,7 @@ class Types(LedgerCase):
         self.refused("SELECT key FROM @ WHERE placed >= date('2026-02-03', '-1 week')", 'no modifier')
         self.refused("SELECT date(placed, '-' || ? || ' weeks') FROM @", 'no modifier', 2)
         self.refused('SELECT count(*) OVER (ORDER BY day RANGE 7 PRECEDING) FROM @', 'unixepoch')
+        self.refused('SELECT datetime(placed) - 1 FROM @', 'unixepoch')
         self.refused("SELECT strftime('%Q', placed) FROM @", 'no %Q')
         self.refused("SELECT count(*) FILTER (WHERE gift = 'true') FROM @", 'TRUE or FALSE')
         self.refused("SELECT 1 FROM (SELECT '2026-01-31 10:30' AS placed) JOIN @ USING (placed)", 'with ON')
