@@ -1,4 +1,6 @@
 // /commands: calls any command of the application.
+#include "http/calls/commands.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -11,32 +13,41 @@
 #include "http/openapi/descriptions.hpp"
 
 namespace flotilla::http {
-namespace {
 
-/// An unknown command has no types.
 model::Function command_named(const DB& db, const std::string& name) {
   const auto found = std::ranges::lower_bound(db.commands(), name, {}, &CommandInfo::name);
   if (found == db.commands().end() || found->name != name || !found->types) return {name};
   return model::Function::of(name, *found->types);
 }
 
-Result<std::vector<Bytes>> command_arguments(const Exchange& exchange, const model::Function& function) {
-  auto arguments = model::arguments_from_json(function, exchange.request.body());
-  if (arguments || !function.is_typed || !exchange.is_named()) return arguments;
+Result<std::vector<Bytes>> command_arguments(const Exchange& exchange, const model::Caller& caller,
+                                             const model::Function& function, std::string_view body) {
+  auto arguments = model::arguments_from_json(function, body);
+  if (arguments || !function.is_typed || caller.name().empty()) return arguments;
   // The error describes the parameters, which are not for a token that may not call the command.
-  const auto allowed = read_as(exchange.db, exchange.caller, {model::Permission::Kind::command, function.name});
+  const auto allowed = read_as(exchange.db, caller, {model::Permission::Kind::command, function.name});
   return fail(allowed ? arguments.error() : allowed.error());
 }
 
-Reply command_reply(const Exchange& exchange, const model::Function& function, const Bytes& result) {
-  const Result<std::string> shown =
-      exchange.target.flag("readable") ? model::result_as_readable_json(function, result)
-      : exchange.target.flag("typed")
+Result<std::string> command_result_as_json(const model::Function& function, const Bytes& result, ResultForm form) {
+  Result<std::string> shown =
+      form == ResultForm::readable ? model::result_as_readable_json(function, result)
+      : form == ResultForm::typed
           ? model::result_as_json(function, result)
           : json_result(encoding::result_with_own_texts(function.result_meaning, result), function.is_typed);
-  if (!shown)
-    return make_reply(
-        Error(Errc::already_applied, "the command has taken effect, but " + shown.error().message(), shown.error()));
+  if (shown) return shown;
+  return fail(
+      Error(Errc::already_applied, "the command has taken effect, but " + shown.error().message(), shown.error()));
+}
+
+namespace {
+
+Reply command_reply(const Exchange& exchange, const model::Function& function, const Bytes& result) {
+  const ResultForm form = exchange.target.flag("readable") ? ResultForm::readable
+                          : exchange.target.flag("typed")  ? ResultForm::typed
+                                                           : ResultForm::plain;
+  const Result<std::string> shown = command_result_as_json(function, result, form);
+  if (!shown) return make_reply(shown.error());
   Reply reply = make_reply(beast::status::ok, "application/json", fmt::format("{{\"result\":{}}}\n", *shown));
   exchange.set_index(reply);
   return reply;
@@ -49,7 +60,7 @@ asio::awaitable<void> answer_commands(Exchange& exchange) {
   if (name.empty()) co_return co_await answer_openapi(exchange);
   if (const auto wrong = exchange.check_parameters("typed, readable")) co_return co_await exchange.send(*wrong);
   const model::Function function = command_named(exchange.db, name);
-  auto arguments = command_arguments(exchange, function);
+  auto arguments = command_arguments(exchange, exchange.caller, function, exchange.request.body());
   if (!arguments) co_return co_await exchange.send(arguments.error());
   Call call(name);
   call.args = std::move(*arguments);

@@ -35,10 +35,12 @@ asio::awaitable<Result<model::Answer<>>> run_query(DB& db, QueryRequest& wanted,
       use_awaitable);
 }
 
-/// Converts the answer in a background job, because converting megabytes here would delay the other clients of this
-/// thread.
-asio::awaitable<Result<std::string>> large_answer_as_json(DB& db, const model::Function& function,
+}  // namespace
+
+asio::awaitable<Result<std::string>> async_answer_as_json(DB& db, const model::Function& function,
                                                           model::Answer<> answer, bool is_readable) {
+  if (answer.value.size() <= piece_bytes) co_return answer_as_json(function, answer, is_readable);
+  // Converting megabytes here would delay the other clients of this thread.
   const auto text = std::make_shared<Result<std::string>>();
   const std::function<void()> convert = [text, function, is_readable, answer = std::move(answer)] {
     *text = answer_as_json(function, answer, is_readable);
@@ -47,8 +49,6 @@ asio::awaitable<Result<std::string>> large_answer_as_json(DB& db, const model::F
   if (!converted) co_return fail(converted.error());
   co_return std::move(*text);
 }
-
-}  // namespace
 
 Result<const model::Function*> query_named(const Exchange& exchange, const std::string& name) {
   const auto function = std::ranges::lower_bound(exchange.queries, name, {}, &model::Function::name);
@@ -85,14 +85,9 @@ asio::awaitable<void> answer_query_request(Exchange& exchange, Result<QueryReque
   co_await presence.finish();
   if (!answered) co_return co_await exchange.send(answered.error());
   const Index index = answered->index;
-  Result<std::string> text;
-  if (answered->value.size() <= piece_bytes) {
-    text = answer_as_json(*wanted->function, *answered, wanted->is_readable);
-  } else {
-    asio::awaitable<Result<std::string>> converting =
-        large_answer_as_json(exchange.db, *wanted->function, std::move(*answered), wanted->is_readable);
-    text = co_await std::move(converting);
-  }
+  asio::awaitable<Result<std::string>> converting =
+      async_answer_as_json(exchange.db, *wanted->function, std::move(*answered), wanted->is_readable);
+  Result<std::string> text = co_await std::move(converting);
   if (!text) co_return co_await exchange.send(text.error());
   Reply reply = make_reply(beast::status::ok, "application/json", std::move(*text) + '\n');
   reply.set("Flotilla-Index", std::to_string(index.value));

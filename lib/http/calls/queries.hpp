@@ -22,6 +22,10 @@ Result<const model::Function*> query_named(const Exchange& exchange, const std::
 Result<std::string> answer_as_json(const model::Function& function, const model::Answer<>& answer,
                                    bool is_readable = false);
 
+/// Works like answer_as_json(), but converts a large answer on another thread.
+asio::awaitable<Result<std::string>> async_answer_as_json(DB& db, const model::Function& function,
+                                                          model::Answer<> answer, bool is_readable);
+
 Result<std::string> sql_result_as_json(const model::Answer<>& answer);
 
 asio::awaitable<void> answer_query_request(Exchange& exchange, Result<QueryRequest>& wanted);

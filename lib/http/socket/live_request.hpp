@@ -2,27 +2,36 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include "flotilla/answer.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/types.hpp"
 
 namespace flotilla::http {
 
 struct LiveRequest {
-  enum class Kind : std::uint8_t { query, sql, stop };
+  enum class Kind : std::uint8_t { command, query, sql, stop };
 
   std::uint64_t id = 0;
   Kind kind = Kind::stop;
-  std::string name;  ///< the name of the query
-  std::string body;  ///< as for POST /queries/NAME or POST /sql
+  std::string name;  ///< the name of the command or query
+  std::string body;  ///< as for POST /commands/NAME, POST /queries/NAME or POST /sql
   Index at_least;
   bool is_readable = false;
+  std::string request_id;                    ///< of a command
+  std::optional<detail::QueryOptions> once;  ///< is set for a query or statement that is not live
 };
 
-/// Reads the first message of a socket, and returns the token in it.
-Result<std::string> parse_live_token(std::string_view message);
+/// The first message of a socket.
+struct LiveHello {
+  std::string token;
+  bool takes_parts_and_patches = false;
+};
+
+Result<LiveHello> parse_live_hello(std::string_view message);
 Result<LiveRequest> parse_live_request(std::string_view message);
 
 }  // namespace flotilla::http

@@ -1,4 +1,4 @@
-// GET /live: many live queries on one WebSocket. docs/http.md#the-websocket describes the messages.
+// GET /live: calls, queries and live queries on one WebSocket. docs/http.md#the-websocket describes the messages.
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "common/access.hpp"
+#include "flotilla/detail/abandoned_calls.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "flotilla/model/function_json.hpp"
 #include "flotilla/sql.hpp"
@@ -15,11 +16,51 @@
 #include "http/calls/unsent_results.hpp"
 #include "http/exchange/events.hpp"
 #include "http/request/admission.hpp"
+#include "http/socket/live_messages.hpp"
 #include "http/socket/live_request.hpp"
+#include "http/socket/patches.hpp"
+#include "http/socket/socket_calls.hpp"
 #include "http/socket/web_socket.hpp"
 
 namespace flotilla::http {
 namespace {
+
+/// A query or statement that runs once. It may outlive its socket.
+struct SingleQuery {
+  std::uint64_t id = 0;
+  model::Function function;
+  QueryRequest request;
+  std::weak_ptr<void> wanted;  ///< expires when the client stops the query, or has gone
+  std::shared_ptr<void> counted;
+  LiveMessages messages;
+  std::shared_ptr<UnsentResults> unsent;
+};
+
+asio::awaitable<Result<model::Answer<>>> start_single_query(DB& db, SingleQuery& query) {
+  return detail::initiate<Result<model::Answer<>>>(
+      [&db, &query](auto done) {
+        detail::start_query(db, query.function.name, std::move(query.request.args), query.request.options, done,
+                            [wanted = query.wanted] { return wanted.expired(); });
+      },
+      use_awaitable);
+}
+
+asio::awaitable<void> answer_single_query(DB& db, std::unique_ptr<SingleQuery> query) {
+  try {
+    Result<model::Answer<>> answer = co_await start_single_query(db, *query);
+    Result<std::string> text;
+    if (answer) {
+      asio::awaitable<Result<std::string>> converting =
+          async_answer_as_json(db, query->function, std::move(*answer), query->request.is_readable);
+      text = co_await std::move(converting);
+    } else {
+      text = fail(answer.error());
+    }
+    if (!query->wanted.expired()) query->unsent->put(query->messages.answer(query->id, text, true));
+  } catch (const std::bad_alloc&) {
+    query->unsent->end();
+  }
+}
 
 /// Serves one socket. A single coroutine alternates between reading a message and sending one. That gives backpressure:
 /// while a client does not read, none of its messages is read either.
@@ -29,6 +70,8 @@ class LiveSession {
       : exchange_(exchange),
         unsent_(std::make_shared<UnsentResults>(exchange.client)),
         socket_(exchange, [unsent = unsent_] { unsent->wake(); }),
+        calls_(exchange, unsent_),
+        sent_(exchange.client.stream(), detail::client_memory_limit(exchange.db.streams()) / 4),
         memory_(exchange.client.stream()) {}
 
   asio::awaitable<void> run() {
@@ -43,9 +86,15 @@ class LiveSession {
     }
     queries_.clear();
     unsent_->end();
+    sent_.clear();
     memory_.set(0);
+    // Any other code tells the client that none of its unanswered calls has run.
+    if (!served && calls_.is_busy()) {
+      served = fail(
+          Error(Errc::outcome_unknown, "the command may take effect, but " + served.error().message(), served.error()));
+    }
     if (!served) {
-      const std::string cause = fmt::format("{{{}}}", failure_fields(served.error(), status_of(served.error())));
+      const std::string cause = messages_.cause(served.error());
       co_await socket_.send(cause);
     }
     const bool is_refused = !served && served.error() == Errc::invalid_argument;
@@ -56,6 +105,7 @@ class LiveSession {
   using Clock = std::chrono::steady_clock;
   struct Subscription {
     model::LiveQuery live;
+    std::shared_ptr<void> single;  ///< is set in place of `live` for a query that runs once
     std::size_t bytes = 0;
   };
 
@@ -63,6 +113,8 @@ class LiveSession {
   static constexpr std::size_t token_bytes_max = 16U << 10;
   static constexpr std::size_t message_bytes_max = 64U << 10;
   static constexpr std::chrono::seconds token_wait_max{30};
+  /// While a client waits for an answer, it takes a longer silence for a frozen member.
+  static constexpr std::chrono::milliseconds busy_silence_max{200};
   static constexpr model::Permission any_permission{model::Permission::Kind::nothing};
 
   /// Authenticates the client by its first message alone. The request's headers cannot be trusted, because browsers
@@ -74,10 +126,12 @@ class LiveSession {
       if (!socket_.is_open() || Clock::now() >= deadline) co_return fail(Errc::timeout, "no token has arrived in time");
       co_await unsent_->wait_until(deadline);
     }
-    const Result<std::string> token = parse_live_token(*message);
-    if (!token) co_return fail(token.error());
-    if (token->empty() || !is_equal_secret(*token, exchange_.options.token)) {
-      asio::awaitable<Result<model::Caller>> asking = holder_of(*token);
+    const Result<LiveHello> hello = parse_live_hello(*message);
+    if (!hello) co_return fail(hello.error());
+    takes_parts_and_patches_ = hello->takes_parts_and_patches;
+    const std::string& token = hello->token;
+    if (token.empty() || !is_equal_secret(token, exchange_.options.token)) {
+      asio::awaitable<Result<model::Caller>> asking = holder_of(token);
       Result<model::Caller> holder = co_await std::move(asking);
       if (!holder) co_return fail(holder.error());
       caller_ = std::move(*holder);
@@ -95,20 +149,46 @@ class LiveSession {
   /// the socket.
   asio::awaitable<Result<void>> step() {
     if (unsent_->has_ended()) co_return fail(lack_of_memory_);
+    if (calls_.has_answer()) {
+      // The database has checked the token for this call. It may be the very command that has ended the sign-in.
+      const Result<std::string> answer = calls_.take_answer(messages_);
+      if (!answer) co_return fail(answer.error());
+      co_await send(*answer);
+      calls_.finish();
+      co_return Result<void>();
+    }
     // A refusal is sent in the same step that reads its message, so refusals cannot pile up.
-    const bool is_heartbeat = Clock::now() >= next_heartbeat_;
-    const std::optional<std::string> message = is_heartbeat ? std::nullopt : socket_.receive(message_bytes_max);
+    const bool is_heartbeat = Clock::now() >= heartbeat_time();
+    const std::optional<std::string> message =
+        is_heartbeat || calls_.is_busy() ? std::nullopt : socket_.receive(message_bytes_max);
     Result<std::string> text = message ? handle_message(*message) : std::string();
     if (text && text->empty()) text = is_heartbeat ? heartbeat() : next_result();
     if (!text) co_return fail(text.error());
     if (!text->empty()) {
-      if (const Result<void> valid = check(any_permission); !valid) co_return valid;
-      co_await socket_.send(*text);
+      // A heartbeat reveals nothing, so a call that is running still gets its answer after a revocation.
+      if (!is_heartbeat || !calls_.is_busy()) {
+        if (const Result<void> valid = check(any_permission); !valid) co_return valid;
+      }
+      co_await send(*text);
       if (is_heartbeat) next_heartbeat_ = Clock::now() + heartbeat_interval(exchange_.options);
     } else if (!message) {
-      co_await unsent_->wait_until(next_heartbeat_);
+      co_await unsent_->wait_until(heartbeat_time());
     }
     co_return Result<void>();
+  }
+
+  asio::awaitable<void> send(const std::string& text) {
+    asio::awaitable<void> sending = takes_parts_and_patches_ ? socket_.send_in_parts(text) : socket_.send(text);
+    co_await std::move(sending);
+    last_sent_ = Clock::now();
+  }
+
+  /// Counts also those that the client has stopped, but that still wait for a log entry or a thread.
+  std::size_t single_queries() const { return static_cast<std::size_t>(single_count_.use_count() - 1); }
+
+  Clock::time_point heartbeat_time() const {
+    if (!calls_.is_busy() && single_queries() == 0) return next_heartbeat_;
+    return std::min<Clock::time_point>(next_heartbeat_, last_sent_ + busy_silence_max);
   }
 
   Result<void> check(const model::Permission& wanted) const {
@@ -129,10 +209,12 @@ class LiveSession {
     std::optional<UnsentResults::Message> result = unsent_->take();
     if (!result) return std::string();
     if (result->is_last) stop(result->query);
-    return std::move(result->text);
+    if (result->is_last || !takes_parts_and_patches_) return std::move(result->text);
+    return sent_.shorten(result->query, std::move(result->text));
   }
 
-  /// Starts or stops a query. Returns the message to send if the query is refused, and otherwise an empty text.
+  /// Begins a call or a query, or stops a query. Returns the message to send if a query is refused, and otherwise an
+  /// empty text.
   Result<std::string> handle_message(std::string_view message) {
     const Result<LiveRequest> request = parse_live_request(message);
     if (!request) return fail(request.error());
@@ -140,8 +222,12 @@ class LiveSession {
       stop(request->id);
     } else if (queries_.contains(request->id)) {
       return fail(Errc::invalid_argument, fmt::format("the id {} is in use. Stop its query first", request->id));
+    } else if (request->kind == LiveRequest::Kind::command) {
+      // Over HTTP, too, a token that has ended is refused before its command reaches the log.
+      if (const Result<void> valid = check({model::Permission::Kind::nothing}); !valid) return fail(valid.error());
+      calls_.begin(*request, caller_);
     } else if (const Result<void> begun = begin(*request); !begun) {
-      return failure(request->id, begun.error(), true).text;
+      return messages_.failure(request->id, begun.error(), true).text;
     }
     return std::string();
   }
@@ -150,10 +236,11 @@ class LiveSession {
     if (queries_.size() >= queries_max) {
       return fail(
           Errc::invalid_argument,
-          fmt::format("a socket carries at most {} live queries. Stop one, or open another socket", queries_max));
+          fmt::format("a socket carries at most {} queries at a time. Stop one, or open another socket", queries_max));
     }
     Result<QueryRequest> wanted = query_request_of(request);
     if (!wanted) return fail(wanted.error());
+    if (request.once) return begin_single(request, std::move(*wanted));
     // A linearizable query sees every index that this cluster has ever sent, so `at_least` is only checked, not
     // awaited. A wait for it would outlast a stopped query, so one client could use up the member's limit of waiting
     // reads.
@@ -161,21 +248,42 @@ class LiveSession {
     Result<model::LiveQuery> live = exchange_.db.live_query(
         wanted->function->name, std::move(wanted->args),
         [to = unsent_.get(), id = request.id, at_least = request.at_least, function = wanted->function,
-         is_readable = request.is_readable](const Result<model::Answer<>>& answer) {
+         is_readable = request.is_readable, messages = messages_](const Result<model::Answer<>>& answer) {
           try {
-            if (answer && answer->index < at_least) return to->put(index_not_reached(id, at_least));
-            to->put(message_of(id, answer ? answer_as_json(*function, *answer, is_readable) : fail(answer.error())));
+            if (answer && answer->index < at_least) return to->put(messages.failure(id, not_reached(at_least), true));
+            to->put(
+                messages.answer(id, answer ? answer_as_json(*function, *answer, is_readable) : fail(answer.error())));
           } catch (const std::bad_alloc&) {
             to->end();
           }
         },
         options);
     if (!live) return fail(live.error());
+    keep(request, std::move(*live), nullptr);
+    return {};
+  }
+
+  Result<void> begin_single(const LiveRequest& request, QueryRequest wanted) {
+    if (single_queries() >= queries_max)
+      return fail(Errc::overloaded, "too many queries that this socket has stopped are still waiting");
+    wanted.options = *request.once;
+    wanted.options.caller = caller_;
+    wanted.is_readable = request.is_readable;
+    const std::shared_ptr<void> single = std::make_shared<char>();
+    keep(request, model::LiveQuery(), single);
+    const model::Function* const function = std::exchange(wanted.function, nullptr);
+    auto query = std::make_unique<SingleQuery>(
+        SingleQuery{request.id, *function, std::move(wanted), single, single_count_, messages_, unsent_});
+    asio::co_spawn(exchange_.client.get_executor(), answer_single_query(exchange_.db, std::move(query)),
+                   asio::detached);
+    return {};
+  }
+
+  void keep(const LiveRequest& request, model::LiveQuery live, std::shared_ptr<void> single) {
     // The database keeps the arguments twice, and about a kilobyte besides.
     const std::size_t bytes = 2 * request.body.size() + 1024;
-    queries_.emplace(request.id, Subscription{std::move(*live), bytes});
+    queries_.emplace(request.id, Subscription{std::move(live), std::move(single), bytes});
     memory_.set(bytes_ += bytes);
-    return {};
   }
 
   Result<QueryRequest> query_request_of(const LiveRequest& request) const {
@@ -199,22 +307,12 @@ class LiveSession {
   void stop(std::uint64_t id) {
     if (const auto stopped = queries_.extract(id)) memory_.set(bytes_ -= stopped.mapped().bytes);
     unsent_->take(id);
+    sent_.forget(id);
   }
 
-  /// `answer` is a JSON object.
-  static UnsentResults::Message message_of(std::uint64_t id, const Result<std::string>& answer) {
-    if (!answer) return failure(id, answer.error(), model::is_denied(answer.error()));
-    return {id, fmt::format(R"({{"id":{},{})", id, std::string_view(*answer).substr(1))};
-  }
-  static UnsentResults::Message index_not_reached(std::uint64_t id, Index at_least) {
-    const std::string why =
-        fmt::format("this cluster has no entry {}, so it was restored or is another one", at_least.value);
-    return failure(id, Error(Errc::invalid_argument, why), true);
-  }
-  static UnsentResults::Message failure(std::uint64_t id, const Error& why, bool is_last) {
-    const beast::status status = why == Errc::unknown_command && is_last ? beast::status::not_found : status_of(why);
-    return {id, fmt::format(R"({{"id":{},{}{}}})", id, failure_fields(why, status), is_last ? R"(,"ended":true)" : ""),
-            is_last};
+  static Error not_reached(Index at_least) {
+    return {Errc::invalid_argument,
+            fmt::format("this cluster has no entry {}, so it was restored or is another one", at_least.value)};
   }
 
   Exchange& exchange_;
@@ -223,9 +321,15 @@ class LiveSession {
                               detail::Cause::low_memory};
   const std::shared_ptr<UnsentResults> unsent_;
   WebSocket socket_;
+  SocketCalls calls_;
+  SentResults sent_;
+  LiveMessages messages_;
   model::Caller caller_;
+  bool takes_parts_and_patches_ = false;
+  const std::shared_ptr<void> single_count_ = std::make_shared<char>();  ///< each SingleQuery has a copy
   StallDetector stall_detector_;
   Clock::time_point next_heartbeat_;
+  Clock::time_point last_sent_;
   detail::HeldMemory memory_;
   std::size_t bytes_ = 0;  ///< the memory charged for queries_
   /// This is declared last so that it is destroyed first, because the queries' handlers use sql_ and unsent_.

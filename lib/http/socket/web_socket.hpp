@@ -29,16 +29,22 @@ class WebSocket {
   /// False once the client has gone, has broken the protocol, or was cut off.
   bool is_open() const;
   /// Returns the message that has arrived, if there is one, and otherwise starts to read one. Nothing is read ahead, so
-  /// a client cannot send faster than it is served. A message larger than `bytes_max` closes the socket with the status
-  /// 1009.
+  /// a client cannot send faster than it is served. A message larger than `bytes_max`, before or after it is
+  /// decompressed, closes the socket with the status 1009.
   std::optional<std::string> receive(std::size_t bytes_max);
   /// Disconnects the client if it does not read the message in time.
   asio::awaitable<void> send(const std::string& text);
+  /// Sends a large text as several messages. A browser reports only whole messages, so on a slow network, one large
+  /// message looks like a frozen member.
+  asio::awaitable<void> send_in_parts(const std::string& text);
   /// Must be the last call, also after a failure, because it waits for the read that uses the connection.
   asio::awaitable<void> close(CloseCode code);
 
  private:
   struct State;
+
+  /// `held_bytes` stay in memory until the client has read the message.
+  asio::awaitable<void> write(const std::string& text, std::size_t held_bytes);
 
   Exchange& exchange_;
   std::shared_ptr<State> state_;  ///< shared with the pending read

@@ -18,13 +18,17 @@ class LiveSocket {
   }
 
   /// The first byte of a frame has its type, and whether it is the last one of its message.
-  void send(const std::string& text, char first_byte = '\x81') const {
+  static std::string frame(const std::string& text, char first_byte = '\x81') {
     const int size_bytes = text.size() < 126 ? 0 : text.size() < 65536 ? 2 : 8;
     std::string frame{first_byte, static_cast<char>(0x80 | (size_bytes == 0 ? text.size() : 126U + size_bytes / 8))};
     for (int byte = size_bytes - 1; byte >= 0; --byte) frame += static_cast<char>(text.size() >> (8 * byte));
     const std::string mask(4, '\0');
-    connection_.send(frame + mask + text);
+    return frame + mask + text;
   }
+  void send(const std::string& text, char first_byte = '\x81') const { send_frames(frame(text, first_byte)); }
+  void send_frames(const std::string& frames) const { connection_.send(frames); }
+  /// Reads nothing. Only a write shows that the member has closed the connection, so this sends a pong.
+  bool is_cut_off() const { return !connection_.try_send(frame("", '\x8a')); }
   void sign_in(const std::string& token) const { send(R"({"token":")" + token + "\"}"); }
 
   /// Returns an empty text at the end.

@@ -79,7 +79,10 @@ TEST_CASE("socket: a malformed or oversized message ends it") {
   for (const char* const wrong :
        {"", "{", "[]", R"({"id":1})", R"({"id":-1,"stop":true})", R"({"id":1,"stop":false})", R"({"id":1,"query":7})",
         R"({"id":1,"id":2,"stop":true})", R"({"id":1,"query":"a","sql":"b"})", R"({"id":1,"query":"a","arg":[]})",
-        R"({"id":1,"query":"a","at_least":"7"})", R"({"token":"all"})"}) {
+        R"({"id":1,"query":"a","at_least":"7"})", R"({"token":"all"})", R"({"id":1,"command":"put","request_id":""})",
+        R"({"id":1,"command":"put","once":true})", R"({"id":1,"query":"a","consistency":"local"})",
+        R"({"id":1,"query":"a","once":true,"consistency":"any"})",
+        R"({"id":1,"query":"a","once":true,"timeout_ms":5})"}) {
     CAPTURE(std::string(wrong));
     LiveSocket socket(server);
     socket.sign_in("all");

@@ -74,9 +74,10 @@ class Connection {
   Connection& operator=(const Connection&) = delete;
   ~Connection() { ::close(descriptor_); }
 
-  void send(std::string_view bytes) const {
-    REQUIRE(::send(descriptor_, bytes.data(), bytes.size(), MSG_NOSIGNAL) == static_cast<ssize_t>(bytes.size()));
+  bool try_send(std::string_view bytes) const {
+    return ::send(descriptor_, bytes.data(), bytes.size(), MSG_NOSIGNAL) == static_cast<ssize_t>(bytes.size());
   }
+  void send(std::string_view bytes) const { REQUIRE(try_send(bytes)); }
   void ask(const std::string& method, const std::string& target, const std::string& headers = {},
            const std::string& body = {}) const {
     send(method + " " + target + " HTTP/1.1\r\nHost: localhost\r\n" + headers +

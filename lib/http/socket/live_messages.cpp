@@ -1,0 +1,28 @@
+#include "http/socket/live_messages.hpp"
+
+#include <string_view>
+
+#include <fmt/format.h>
+
+namespace flotilla::http {
+
+UnsentResults::Message LiveMessages::answer(std::uint64_t id, const Result<std::string>& answer, bool is_last) const {
+  if (!answer) return failure(id, answer.error(), is_last || model::is_denied(answer.error()));
+  return {id, fmt::format(R"({{"id":{},{})", id, std::string_view(*answer).substr(1)), is_last};
+}
+
+UnsentResults::Message LiveMessages::failure(std::uint64_t id, const Error& why, bool is_last) const {
+  const beast::status status = why == Errc::unknown_command && is_last ? beast::status::not_found : status_of(why);
+  return {id, fmt::format(R"({{"id":{},{}{}}})", id, fields_of(why, status), is_last ? R"(,"ended":true)" : ""),
+          is_last};
+}
+
+std::string LiveMessages::cause(const Error& why) const {
+  return fmt::format("{{{}}}", fields_of(why, status_of(why)));
+}
+
+std::string LiveMessages::fields_of(const Error& why, beast::status status) const {
+  return failure_fields(why, status);
+}
+
+}  // namespace flotilla::http

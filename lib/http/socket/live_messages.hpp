@@ -1,0 +1,24 @@
+// Writes the messages that a member sends on /live. Every error of a socket leaves through this class.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "http/calls/unsent_results.hpp"
+
+namespace flotilla::http {
+
+/// Thread: any.
+class LiveMessages {
+ public:
+  /// `answer` is a JSON object. `is_last` says that the query ends with this message, which a denial also does.
+  UnsentResults::Message answer(std::uint64_t id, const Result<std::string>& answer, bool is_last = false) const;
+  UnsentResults::Message failure(std::uint64_t id, const Error& why, bool is_last) const;
+  /// Says why the socket is about to close.
+  std::string cause(const Error& why) const;
+
+ private:
+  std::string fields_of(const Error& why, beast::status status) const;
+};
+
+}  // namespace flotilla::http

@@ -1,0 +1,155 @@
+#include "http/socket/patches.hpp"
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <bit>
+#include <cstring>
+#include <iterator>
+#include <optional>
+
+#include <fmt/format.h>
+
+#include "http/request/text.hpp"
+
+namespace flotilla::http {
+namespace {
+
+/// A shorter copy would save little more than its own description.
+constexpr std::size_t patch_block_bytes = 32;
+/// A shorter result fits into one packet.
+constexpr std::size_t patched_bytes_min = 1024;
+
+std::atomic<std::size_t> all_sent_result_bytes = 0;
+
+std::size_t common_length(auto one, auto one_end, auto other, auto other_end) {
+  return static_cast<std::size_t>(std::mismatch(one, one_end, other, other_end).first - one);
+}
+std::size_t common_prefix_length(std::string_view one, std::string_view other) {
+  return common_length(one.begin(), one.end(), other.begin(), other.end());
+}
+std::size_t common_suffix_length(std::string_view one, std::string_view other) {
+  return common_length(one.rbegin(), one.rend(), other.rbegin(), other.rend());
+}
+
+/// Finds the aligned blocks of a part of a text by their contents. It leaves out those that occur twice, because rows
+/// have much in common, and a match in the wrong row ends soon.
+class UniqueBlocks {
+ public:
+  UniqueBlocks(std::string_view text, std::size_t begin, std::size_t end)
+      : text_(text), slots_(std::bit_ceil(4 * ((end - begin) / patch_block_bytes) + 1), none) {
+    for (std::size_t at = begin; at + patch_block_bytes <= end; at += patch_block_bytes) {
+      std::size_t& slot = slots_[slot_of(text.substr(at))];
+      slot = slot == none ? at : several;
+    }
+  }
+
+  /// Returns the position of the block with which `rest` begins. Requires: `rest` has the size of a block or more.
+  std::optional<std::size_t> find(std::string_view rest) const {
+    const std::size_t at = slots_[slot_of(rest)];
+    if (at >= several || !rest.starts_with(text_.substr(at, patch_block_bytes))) return std::nullopt;
+    return at;
+  }
+
+ private:
+  static constexpr std::size_t none = SIZE_MAX;
+  static constexpr std::size_t several = none - 1;
+
+  std::size_t slot_of(std::string_view rest) const {
+    std::array<std::uint64_t, patch_block_bytes / 8> words{};
+    std::memcpy(words.data(), rest.data(), patch_block_bytes);
+    std::uint64_t hash = 0;
+    for (const std::uint64_t word : words) {
+      hash = (hash ^ word) * 0x9e3779b97f4a7c15U;
+      hash ^= hash >> 32;
+    }
+    return static_cast<std::size_t>(hash) & (slots_.size() - 1);
+  }
+
+  std::string_view text_;
+  std::vector<std::size_t> slots_;
+};
+
+std::string patch_message(std::uint64_t id, const std::vector<PatchStep>& steps, std::string_view tail) {
+  std::string message = fmt::format(R"({{"id":{},"patch":[)", id);
+  for (const PatchStep& step : steps) {
+    if (!step.text.empty()) message.append(json(step.text)).append(",");
+    if (step.end > step.begin) fmt::format_to(std::back_inserter(message), "[{},{}],", step.begin, step.end);
+  }
+  return message.append(json(tail)).append("]}");
+}
+
+}  // namespace
+
+std::vector<PatchStep> difference(std::string_view old, std::string_view wanted) {
+  std::vector<PatchStep> steps;
+  std::size_t done = 0;  // the steps make this much of `wanted`
+  const auto splits_character = [wanted](std::size_t at) {
+    return at < wanted.size() && (static_cast<unsigned char>(wanted[at]) & 0xc0U) == 0x80U;
+  };
+  const auto copy = [&](std::size_t from, std::size_t to, std::size_t size) {
+    for (; size > 0 && splits_character(to); --size) ++from, ++to;
+    while (size > 0 && splits_character(to + size)) --size;
+    if (size == 0) return;
+    steps.push_back({wanted.substr(done, to - done), from, from + size});
+    done = to + size;
+  };
+
+  // Most changes are in one place, and then nothing needs to be hashed.
+  const std::size_t prefix = common_prefix_length(old, wanted);
+  const std::size_t suffix = common_suffix_length(old.substr(prefix), wanted.substr(prefix));
+  const std::size_t end = wanted.size() - suffix;
+  copy(0, 0, prefix);
+  const UniqueBlocks blocks(old, prefix, old.size() - suffix);
+  for (std::size_t at = prefix; at + patch_block_bytes <= end;) {
+    const std::string_view rest = wanted.substr(at, end - at);
+    const std::optional<std::size_t> found = blocks.find(rest);
+    if (!found) {
+      ++at;
+      continue;
+    }
+    const std::size_t before = common_suffix_length(old.substr(0, *found), wanted.substr(done, at - done));
+    const std::size_t after = common_prefix_length(old.substr(*found), rest);
+    copy(*found - before, at - before, before + after);
+    at += after;
+  }
+  copy(old.size() - suffix, end, suffix);
+  if (done < wanted.size()) steps.push_back({wanted.substr(done)});
+  return steps;
+}
+
+std::string SentResults::shorten(std::uint64_t id, std::string message) {
+  if (!message.starts_with(fmt::format(R"({{"id":{},"result":)", id))) return message;
+  // The index always changes, so it would hide that the results end alike.
+  const std::string_view text = std::string_view(message).substr(0, message.rfind(R"(,"index":)"));
+  std::string patch;
+  if (const auto old = texts_.find(id); old != texts_.end()) {
+    const std::vector<PatchStep> steps = difference(old->second, text);
+    std::size_t copied = 0;
+    for (const PatchStep& step : steps) copied += step.end - step.begin;
+    if (copied > text.size() / 2) patch = patch_message(id, steps, std::string_view(message).substr(text.size()));
+  }
+  remember(id, text);
+  return !patch.empty() && patch.size() < message.size() ? std::move(patch) : std::move(message);
+}
+
+void SentResults::remember(std::uint64_t id, std::string_view text) {
+  forget(id);
+  if (text.size() < patched_bytes_min || all_sent_result_bytes + text.size() > all_bytes_max_) return;
+  texts_.emplace(id, text);
+  all_sent_result_bytes += text.size();
+  memory_.set(bytes_ += text.size());
+}
+
+void SentResults::forget(std::uint64_t id) {
+  const auto old = texts_.extract(id);
+  if (!old) return;
+  all_sent_result_bytes -= old.mapped().size();
+  memory_.set(bytes_ -= old.mapped().size());
+}
+
+void SentResults::clear() {
+  while (!texts_.empty()) forget(texts_.begin()->first);
+}
+
+}  // namespace flotilla::http
