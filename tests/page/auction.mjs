@@ -45,6 +45,13 @@ export class Auction extends Cluster {
     this.tokens[name] = await this.run('token', 'create', name, ...rights);
     return this.tokens[name];
   }
+  /// Returns the token of a new sign-in.
+  async signIn(issuer, user, seconds = 3600) {
+    const headers = { Authorization: `Bearer ${this.tokens[issuer]}` };
+    const answer = await this.members[0].fetch('/sign-ins', { method: 'POST', headers, body: JSON.stringify({ user, seconds }), signal: null });
+    assert.ok(answer.ok);
+    return (await answer.json()).token;
+  }
   /// Gives the leadership to this member.
   async lead(member) {
     await this.run('status', '--wait');

@@ -61,14 +61,18 @@ test('each bidder sees the bids of the other, and keeps what is typed', async ()
 });
 
 test('a bid whose reply is lost is repeated, and counts once', async () => {
-  let isLost = false;
-  await alice.route(/\/commands\/bid/, async (route) => {
-    isLost = (await route.fetch()).ok();
-    await route.abort();
-  }, { times: 1 });
+  await alice.evaluate(() => {
+    const { send } = WebSocket.prototype;
+    WebSocket.prototype.send = function (text) {
+      if (!window.isLost && text.includes('"command"')) {
+        this.onmessage = ({ data }) => data.includes('"result"') && (window.isLost = true) && this.close();
+      }
+      send.call(this, text);
+    };
+  });
   await bid(alice, 1, 130);
   await says(alice, '#lot-1 output', /^Your bid of 130 € is in/);  // a second bid would be too low
-  assert.ok(isLost);
+  assert.ok(await alice.evaluate(() => window.isLost));
 });
 
 test('the page goes on with another member when its own is killed', async () => {

@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 
 const program = process.env.FLOTILLA_PROGRAM;
 
-async function freeAddress() {
+export async function freeAddress() {
   const server = createServer();
   await new Promise((ready) => server.listen(0, '127.0.0.1', ready));
   const { port } = server.address();

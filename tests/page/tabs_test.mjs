@@ -50,16 +50,21 @@ test('no result goes back in time, and no command runs twice', async (context) =
   const token = await auction.admit('tabs', ...'--command bid --command open_lot --query * --sql --read lots'.split(' '));
   for (let lot = 1; lot <= lotCount; ++lot) await auction.openLot('followed', 0);
 
-  // Tabs of one context share the browser's six connections to each member.
+  // Tabs of one context share the browser's limits on connections.
   const tabs = [await open({ url: `${site.origin}/` }, ['narrow', 'light'], { others: auction.members })];
   while (tabs.length < tabCount) tabs.push(await tabs[0].context().newPage());
   let repeats = 0;
   const requestIds = new Set();
-  tabs[0].context().on('request', (request) => {
-    const id = request.headers()['idempotency-key'];
-    if (id && requestIds.has(id)) ++repeats;
-    requestIds.add(id);
-  });
+  let onCall = () => {};
+  for (const page of tabs) {
+    page.on('websocket', (socket) => socket.on('framesent', ({ payload }) => {
+      const id = JSON.parse(payload).request_id;
+      if (!id) return;
+      if (requestIds.has(id)) ++repeats;
+      requestIds.add(id);
+      onCall();
+    }));
+  }
   for (const [tab, page] of tabs.entries()) {
     await page.goto(site.origin);
     await page.evaluate(work, { addresses, token, tab, tabCount, lotCount });
@@ -76,9 +81,8 @@ test('no result goes back in time, and no command runs twice', async (context) =
     const leader = auction.members.find(({ address }) => address === states[0].shown[0].member);
     await auction.lead(leader);
     const amount = states[0].round + 3;
-    let answers = 0;
-    const struck = tabs[0].context().waitForEvent('response', { predicate: () => ++answers === 20, timeout: 0 })
-      .then(() => leader.process.kill(signal));
+    let calls = 0;
+    const struck = new Promise((resolve) => { onCall = () => ++calls === 20 && resolve(leader.process.kill(signal)); });
     await Promise.all([struck, inAll((last) => window.raiseTo(last), amount)]);
     states = await allShow(amount);
     await (signal === 'SIGSTOP' ? leader.process.kill('SIGCONT') : leader.ended.then(() => leader.start()));

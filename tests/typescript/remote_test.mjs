@@ -1,5 +1,6 @@
 // The TypeScript client in Node.js, against three members of the auction.
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect as dial, createServer } from 'node:net';
 import { after, before, test } from 'node:test';
@@ -7,7 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { WebSocket } from 'ws';
 import { Client, newRequestId, OutcomeUnknown, Rejected } from '../../lib/typescript/src/index.js';
 import { Auction, large } from '../page/auction.mjs';
-import { connect, listen, patiently, Seen, transports } from './support.mjs';
+import { connect, listen, patiently, Seen, transports, UncompressedSocket } from './support.mjs';
 
 const auction = new Auction();
 const { members, tokens } = auction;
@@ -18,6 +19,16 @@ before(async () => {
   await auction.admit('web', '--command', 'bid', '--query', '*', '--command', 'flotilla:sign_in');
 });
 after(() => auction.remove());
+
+/// Runs a test with calls and queries on sockets, and over HTTP.
+function testBothWays(title, run) {
+  for (const [name, socket] of Object.entries({ socket: UncompressedSocket, http: undefined })) {
+    test(`${name}: ${title}`, (context) => {
+      globalThis.WebSocket = socket;
+      return run(context, name);
+    });
+  }
+}
 
 /// Stands between a client and the first member. If there is `onCommand`, it gets the client's connection in place of the reply.
 async function relay(context, onCommand, reply = '"result"') {
@@ -38,16 +49,16 @@ async function asWeb(method, path, body) {
   assert.ok(answer.ok);
   return answer;
 }
-const signIn = async (seconds) => (await (await asWeb('POST', '/sign-ins', JSON.stringify({ user: 'ann', seconds }))).json()).token;
+const signIn = (seconds) => auction.signIn('web', 'ann', seconds);
 
-test('values arrive exactly, and errors have their types', async (context) => {
+testBothWays('values arrive exactly, and errors have their types', async (context) => {
   const client = connect(context, members, `${tokens.member}\n`);
   const values = [large, -large, 2 ** 53 - 1, 0.1234567890123456, 1e300, `\\"${large}\\`, '💩', Uint8Array.of(0xff, 0), null];
   assert.deepEqual((await client.sql(`SELECT ${values.map(() => '?')}`, values)).rows, [values]);
   const lot = await client.call('open_lot', { title: 'large', price: large });
   const tooLow = await client.call('bid', { lot, amount: large }).catch((error) => error);
   assert.ok(tooLow instanceof Rejected);
-  assert.deepEqual([tooLow.name, tooLow.data], ['too_low', [large]]);
+  assert.deepEqual([tooLow.name, tooLow.data, tooLow.fields], ['too_low', [large], { price: `${large}` }]);
   await assert.rejects(client.query('a/b?'), { code: 'unknown_command', message: /"a\/b\?"/ });
   await assert.rejects(connect(context, members, tokens.bob).call('close_lot', [lot]), { name: 'Denied', status: 403 });
   await assert.rejects(connect(context, members, () => 'wrong').query('board'), { name: 'Denied', status: 401 });
@@ -79,7 +90,7 @@ test('request ids are unique, and begin with the time', () => {
   assert.ok(begin <= time && time <= Date.now());
 });
 
-test('a command whose reply is lost counts once, and an error says whether it may have run', async (context) => {
+testBothWays('a command whose reply is lost counts once, and an error says whether it may have run', async (context, way) => {
   const lot = await newLot();
   const losing = await relay(context, (connection) => connection.destroy());
   const client = connect(context, [losing, members[1]], tokens.bob);
@@ -87,8 +98,8 @@ test('a command whose reply is lost counts once, and an error says whether it ma
   const refusing = await relay(context, (connection) => connection.destroy(), 'too_low');
   await assert.rejects(connect(context, [refusing, members[1]], tokens.bob).call('bid', { lot, amount: 1 }), Rejected);
 
-  const revoking = await relay(context, (connection) => auction.run('token', 'revoke', 'eve').then(() => connection.destroy()));
-  const eve = connect(context, [revoking, members[0]], await auction.admit('eve', '--command', 'bid'));
+  const revoking = await relay(context, (connection) => auction.run('token', 'revoke', `eve-${way}`).then(() => connection.destroy()));
+  const eve = connect(context, [revoking, members[0]], await auction.admit(`eve-${way}`, '--command', 'bid'));
   await assert.rejects(eve.call('bid', { lot, amount: 2 }), { name: 'OutcomeUnknown', message: /revoked/ });
 
   const closing = connect(context, [await relay(context, () => closing.close())], tokens.bob);
@@ -99,6 +110,7 @@ test('a command whose reply is lost counts once, and an error says whether it ma
 });
 
 test('a session reads its own writes', async (context) => {
+  globalThis.WebSocket = undefined;
   const between = await relay(context);
   const client = connect(context, [between], tokens.bob);
   const lot = await newLot();
@@ -111,7 +123,7 @@ test('a session reads its own writes', async (context) => {
   assert.ok(between.sent.includes(`consistency=at_least%3A${written} `));
 });
 
-test('a retry under a renewed sign-in counts once', async (context) => {
+testBothWays('a retry under a renewed sign-in counts once', async (context) => {
   const lot = await newLot();
   const ending = await relay(context, (connection) => asWeb('DELETE', '/sign-ins/ann').then(() => connection.destroy()));
   const token = context.mock.fn(() => signIn(3600));
@@ -221,7 +233,8 @@ test('a member cuts off a socket that sends no token, and one that never reads',
   await once(sleeper, 'open');
   sleeper.pause();
   sleeper.send(JSON.stringify({ token: tokens.member }));
-  for (let id = 0; id < 20; ++id) sleeper.send(JSON.stringify({ id, sql: `SELECT ${Array(100).fill('?1')}`, args: ['x'.repeat(10_000)] }));
+  const text = randomBytes(7500).toString('base64');  // compression must not make the results fit into the network's buffers
+  for (let id = 0; id < 20; ++id) sleeper.send(JSON.stringify({ id, sql: `SELECT ${Array(100).fill('?1')}`, args: [text] }));
   for (; sleeper.readyState === WebSocket.OPEN; await pause(500)) sleeper.pong();  // only a write shows the end
   assert.match(String(await told), /no token has arrived/);
 });

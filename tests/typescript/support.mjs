@@ -10,9 +10,16 @@ export const patiently = (check) => eventually(check, 120);
 /// The values of the global WebSocket with which the client takes each way.
 export const transports = Object.entries({ socket: globalThis.WebSocket ?? WebSocket, events: undefined });
 
+/// A relay can read what a member sends to this one.
+export class UncompressedSocket extends WebSocket {
+  constructor(url) {
+    super(url, { perMessageDeflate: false });
+  }
+}
+
 /// The client is closed after the test.
-export function connect(context, members, token) {
-  const client = new Client(members.map(({ address }) => address), { token, timeoutMs: 120_000 });
+export function connect(context, members, token, timeoutMs = 120_000) {
+  const client = new Client(members.map(({ address }) => address), { token, timeoutMs });
   context.after(() => client.close());
   return client;
 }

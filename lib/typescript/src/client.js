@@ -1,18 +1,18 @@
 /** @import { ArgsAnd, CallOptions, ClientOptions, Functions, LiveQuery, Observer } from './types.js' */
 /** @import { QueryOptions, Question, Rows, SqlValue, Untyped } from './types.js' */
+import { CallQueue } from './calls.js';
 import { Cluster } from './cluster.js';
-import { FlotillaError } from './errors.js';
+import { FlotillaError, isOfToken, signedOut } from './errors.js';
 import { headerValue, isBrowser } from './http.js';
 import { stringify } from './json.js';
-import { LiveGroup } from './live.js';
+import { LiveGroup, refusedLiveQuery } from './live.js';
+import { Queries } from './queries.js';
 import { newRequestId } from './request_id.js';
-import { openSocket } from './socket.js';
+import { fitsSocket, openSocket } from './socket.js';
 import { openStreams } from './streams.js';
 import { Tokens } from './tokens.js';
 import { checkUnits } from './units.js';
 import { isObject, typed, untyped } from './values.js';
-
-const liveBytesMax = 65_500;  // of a message, without its id
 
 /**
  * A misspelled `requestId`, or an argument in the place of the options, must not pass unnoticed.
@@ -20,8 +20,13 @@ const liveBytesMax = 65_500;  // of a message, without its id
  * @param {string[]} known
  */
 function checkOptions(options, ...known) {
-  if (isObject(options) && Object.keys(options).every((name) => known.includes(name))) return;
-  throw new TypeError(`the options are an object with no other fields than ${known.join(', ')}`);
+  if (!isObject(options) || !Object.keys(options).every((name) => known.includes(name))) {
+    throw new TypeError(`the options are an object with no other fields than ${known.join(', ')}`);
+  }
+  const { signal } = options;
+  if (signal !== undefined && !(isObject(signal) && 'aborted' in signal)) {
+    throw new TypeError('`signal` is an AbortSignal, such as controller.signal');
+  }
 }
 
 /**
@@ -49,11 +54,14 @@ function statementOf(sql, args) {
 }
 
 /**
- * Calls a cluster over HTTP, and turns to another member when one fails.
+ * Calls a cluster, and turns to another member when one fails. Commands take effect in the order of their calls.
  * @template {Functions} [F=Untyped]
  */
 export class Client {
   #cluster;
+  #calls;
+  #queries;
+  #isSignedOut = false;
   #api;
   /** @type {Record<string, string>} */
   #style;
@@ -67,6 +75,8 @@ export class Client {
   constructor(members, options = {}) {
     checkOptions(options, 'token', 'api', 'timeoutMs');
     this.#cluster = new Cluster(members, new Tokens(options.token), options.timeoutMs ?? 30_000);
+    this.#calls = new CallQueue(this.#cluster);
+    this.#queries = new Queries(this.#cluster, this.#calls);
     this.#api = options.api;
     this.#style = options.api?.isReadable ? { readable: 'true' } : {};
   }
@@ -86,10 +96,14 @@ export class Client {
   async call(name, ...rest) {
     const [args = [], options = {}] = rest;
     const body = this.#bodyOf('commands', name, args);
-    checkOptions(options, 'requestId', 'timeoutMs');
+    checkOptions(options, 'requestId', 'timeoutMs', 'signal');
     const requestId = headerValue('a request id', options.requestId ?? newRequestId());
-    const request = { path: pathOf('commands', name), parameters: { typed: 'true', ...this.#style }, body, requestId };
-    return this.#convert('commands', name, await this.#cluster.ask(request, options.timeoutMs));
+    const path = pathOf('commands', name);
+    const fields = `"command":${JSON.stringify(name)},"args":${body},"readable":${'readable' in this.#style},` +
+      `"request_id":${JSON.stringify(requestId)}`;
+    this.#checkUsable();
+    const request = { path, parameters: { typed: 'true', ...this.#style }, body, requestId, fields };
+    return this.#convert('commands', name, await this.#calls.add(request, options));
   }
 
   /**
@@ -112,7 +126,9 @@ export class Client {
    */
   async sql(statement, args = [], options = {}) {
     const question = statementOf(statement, args);
-    question.parameters.timeout = `${Math.ceil(options.timeoutMs ?? this.#cluster.timeoutMs)}ms`;
+    const timeoutMs = Math.ceil(options.timeoutMs ?? this.#cluster.timeoutMs);
+    question.parameters.timeout = `${timeoutMs}ms`;
+    question.fields += `,"timeout_ms":${timeoutMs}`;
     return /** @type {Rows} */ (untyped(await this.#read(question, options)));
   }
 
@@ -139,10 +155,35 @@ export class Client {
     return this.#follow(statementOf(statement, args), untyped, observer);
   }
 
+  /**
+   * Ends the sign-in in the cluster, after the calls that were made before. Queries, live queries and later calls fail with
+   * Denied at once. If this throws, the sign-in may still be valid, and you can call it again.
+   * @param {Pick<CallOptions, 'timeoutMs' | 'signal'>} [options]
+   */
+  async signOut(options = {}) {
+    checkOptions(options, 'timeoutMs', 'signal');
+    this.#cluster.checkOpen();
+    this.#isSignedOut = true;
+    this.#queries.end(signedOut());
+    for (const group of this.#groups) group.end(signedOut());
+    try {
+      await this.#calls.add({ path: '/sign-in', parameters: {}, endsSignIn: true }, options);
+    } catch (failure) {
+      if (!isOfToken(failure)) throw failure;  // otherwise it has ended already
+    }
+  }
+
   /** Stops all live queries, and fails the calls that are under way. */
   close() {
-    this.#cluster.close();
+    const why = this.#cluster.close();
+    this.#calls.end(why);
+    this.#queries.end(why);
     for (const group of this.#groups) group.end();
+  }
+
+  #checkUsable() {
+    this.#cluster.checkOpen();
+    if (this.#isSignedOut) throw signedOut();
   }
 
   /**
@@ -173,11 +214,15 @@ export class Client {
    * @param {QueryOptions} options
    */
   #read(question, options) {
-    checkOptions(options, 'consistency', 'timeoutMs');
-    const levels = { linearizable: 'linearizable', session: `at_least:${this.index}`, local: 'local' };
-    const consistency = levels[options.consistency ?? 'linearizable'];
-    if (!consistency) throw new TypeError('`consistency` is linearizable, session or local');
-    return this.#cluster.ask({ ...question, parameters: { ...question.parameters, consistency } }, options.timeoutMs);
+    checkOptions(options, 'consistency', 'timeoutMs', 'signal');
+    const level = options.consistency ?? 'linearizable';
+    if (!['linearizable', 'session', 'local'].includes(level)) throw new TypeError('`consistency` is linearizable, session or local');
+    this.#checkUsable();
+    return this.#queries.ask(() => {
+      const consistency = level === 'session' ? `at_least:${this.index}` : level;
+      const fields = `${question.fields},"once":true,"consistency":"${consistency}"`;
+      return { ...question, parameters: { ...question.parameters, consistency }, fields };
+    }, options);
   }
 
   /**
@@ -190,10 +235,10 @@ export class Client {
     if (typeof observer?.onResult !== 'function' || typeof observer.onError !== 'function') {
       throw new TypeError('after its arguments, a live query needs an object with the functions onResult and onError');
     }
-    if (new TextEncoder().encode(question.fields).length > liveBytesMax) {
-      throw new RangeError(`a live query with its arguments may have at most ${liveBytesMax} bytes of JSON`);
-    }
-    const hasSocket = this.#cluster.tokens.exist && typeof WebSocket === 'function';
+    if (!fitsSocket(question.fields)) throw new RangeError('a live query with its arguments may have at most 65500 bytes of JSON');
+    // A component may render once more after the sign-out, and an exception there would empty the page.
+    if (this.#isSignedOut) return refusedLiveQuery(observer, signedOut());
+    const hasSocket = this.#cluster.hasSockets;
     // Six streams would take all connections that a browser has for a member.
     if (isBrowser && !hasSocket) throw new TypeError('in a browser, live queries need the option `token`');
     this.#groups = this.#groups.filter((one) => !one.hasEnded);

@@ -17,10 +17,15 @@ export class FlotillaError extends Error {
   }
 }
 
-/** The application has answered with a typed error. `name` is its name, and `data` has its fields. */
+/** The application has answered with a typed error. `name` is its name, and `data` has its stored fields. */
 export class Rejected extends FlotillaError {
   /** @type {unknown[]} */
   data = [];
+  /**
+   * The same fields by their names, in their readable form. Members before 1.3 send none.
+   * @type {Record<string, unknown>}
+   */
+  fields = {};
 }
 
 /** The token is unknown, revoked or expired (status 401), or lacks a permission (403). */
@@ -51,10 +56,17 @@ export class OutcomeUnknown extends FlotillaError {
 /** A member has not answered, and may be frozen or cut off. */
 export class Silent extends Error {}
 
+/** A member can be reached, but runs no request from a WebSocket. */
+export class NoSocket extends Error {}
+
+export function signedOut() {
+  return Object.assign(new Denied('the user is signed out', 'signed_out'), { status: 401 });
+}
+
 /** @param {Message} failure */
-export function errorOf({ error, code = 'invalid_argument', status = 0, name, data = [] }) {
+export function errorOf({ error, code = 'invalid_argument', status = 0, name, data = [], fields = {} }) {
   const message = typeof error === 'string' ? error : new TextDecoder().decode(bytesIn(error));
-  if (name !== undefined) return Object.assign(new Rejected(message, code), { status, name, data });
+  if (name !== undefined) return Object.assign(new Rejected(message, code), { status, name, data, fields });
   return Object.assign(new (status === 401 || status === 403 ? Denied : FlotillaError)(message, code), { status });
 }
 
@@ -69,6 +81,14 @@ export function isOfMember(failure) {
 /** @param {unknown} failure */
 export function isOfToken(failure) {
   return failure instanceof Denied && failure.status === 401;
+}
+
+/**
+ * @param {unknown} failure
+ * @returns {failure is Denied}
+ */
+export function isSignedOut(failure) {
+  return failure instanceof Denied && failure.code === 'signed_out';
 }
 
 /** @param {unknown} failure */

@@ -41,7 +41,8 @@ export function headerValue(what, value) {
  */
 export async function send(member, target, options) {
   try {
-    return await fetch(urlOf(member) + target, { redirect: 'manual', cache: 'no-store', ...options });
+    // With `cache: 'no-store'`, Chromium would repeat the preflight for each request. A member's answers forbid caching anyway.
+    return await fetch(urlOf(member) + target, { redirect: 'manual', ...options });
   } catch (error) {
     if (options.signal?.aborted) throw new Error('it does not answer in time');
     // A browser tells a page nothing about the cause.
@@ -58,12 +59,12 @@ export async function send(member, target, options) {
  * @param {string | undefined} token
  * @param {AbortSignal} signal
  */
-export function post(member, { path, parameters, body, requestId }, token, signal) {
+export function post(member, { path, parameters, body, requestId, endsSignIn }, token, signal) {
   const headers = new Headers({ 'Content-Type': 'application/json' });
   if (token !== undefined) headers.set('Authorization', `Bearer ${token}`);
   if (requestId !== undefined) headers.set('Idempotency-Key', requestId);
   if (parameters.watch) headers.set('Flotilla-Heartbeats', 'true');
-  return send(member, `${path}?${new URLSearchParams(parameters)}`, { method: 'POST', headers, body, signal });
+  return send(member, `${path}?${new URLSearchParams(parameters)}`, { method: endsSignIn ? 'DELETE' : 'POST', headers, body, signal });
 }
 
 /**
@@ -92,7 +93,8 @@ export async function readAnswer(response) {
   const { ok, status, headers } = response;
   const text = await response.text();
   const message = messageIn(text);
-  if (ok && message?.result !== undefined) return { result: message.result, index: Number(headers.get('Flotilla-Index')) };
+  const hasChanged = status === 204 && headers.has('Flotilla-Index');
+  if (hasChanged || (ok && message?.result !== undefined)) return { result: message?.result, index: Number(headers.get('Flotilla-Index')) };
   if (ok) throw new Error(`its answer is not that of a member: ${gistOf(text)}`);
   // An error without a code may come from a proxy, which may have passed the request on before it failed.
   const code = headers.get('Flotilla-Error') ?? (status >= 500 ? 'outcome_unknown' : 'invalid_argument');
@@ -109,7 +111,7 @@ export async function readAnswer(response) {
  */
 export async function problemOf(member, probe, signal) {
   try {
-    const response = await send(member, probe, { signal });
+    const response = await send(member, probe, { signal, cache: 'no-store' });
     const text = await response.text();
     // Another status comes from a proxy that hides the probes, and says nothing about the member.
     return response.status >= 500 ? gistOf(text) : undefined;

@@ -2,8 +2,8 @@
 // than one from the member before.
 /** @import { Channel, LiveQuery, Message, Observer, OpenChannel, Question } from './types.js' */
 /** @import { Cluster } from './cluster.js' */
-import { errorOf, FlotillaError, isOfMember, isOfToken, reasonOf, Silent, Unavailable } from './errors.js';
-import { backoffMs, wait } from './waiting.js';
+import { errorOf, FlotillaError, isOfMember, isOfToken, isSignedOut, reasonOf, Silent, Unavailable } from './errors.js';
+import { backoffMs, Patience, wait } from './waiting.js';
 
 const queriesMax = 256;
 const silenceMinMs = 5000;  // heartbeats come every two seconds
@@ -19,6 +19,22 @@ function guarded(handler) {
   } catch (error) {
     queueMicrotask(() => { throw error; });
   }
+}
+
+/**
+ * Returns a query that ends as one does that a member refuses.
+ * @param {Observer<unknown>} observer
+ * @param {FlotillaError} why
+ * @returns {LiveQuery}
+ */
+export function refusedLiveQuery(observer, why) {
+  const query = { hasEnded: false, stop() { query.hasEnded = true; } };
+  queueMicrotask(() => {
+    if (query.hasEnded) return;
+    query.stop();
+    observer.onError(why);
+  });
+  return query;
 }
 
 /** One live query, and what its observer knows. */
@@ -78,9 +94,9 @@ export class LiveGroup {
   #channel;
   #staleBeats = 0;
   #isRenewed = false;  // and no member has accepted the new token yet
+  #patience = new Patience(silenceMaxMs);
   // These count from the last time that all queries were served.
   #failures = 0;
-  #silenceMs = silenceMinMs;
   /** @type {Map<string, string>} */
   #reasons = new Map();
 
@@ -143,6 +159,7 @@ export class LiveGroup {
         const token = await tokens.get(timeoutMs, this.#ending.signal);
         if (!this.hasEnded) await this.#follow(token).catch((failure) => this.#recover(failure, token));
       } catch (cause) {
+        if (isSignedOut(cause)) return this.end(cause);
         this.#failures += members.length;
         this.#tellUnavailable(`there is no token: ${reasonOf(cause)}`);
       }
@@ -159,6 +176,7 @@ export class LiveGroup {
     return new Promise((_, reject) => {
       /** @type {ReturnType<typeof setTimeout> | undefined} */
       let timer;
+      let silentSince = 0;
       /** @param {unknown} why */
       const fail = (why) => {
         if (this.#channel !== channel) return;
@@ -169,14 +187,16 @@ export class LiveGroup {
       };
       const expectMessage = () => {
         clearTimeout(timer);
-        timer = setTimeout(() => fail(new Silent('it does not answer in time')), this.#silenceMs);
+        silentSince = performance.now();
+        timer = setTimeout(() => fail(new Silent('it does not answer in time')), this.#patience.ms(silenceMinMs));
       };
-      /** @param {Message} message */
+      /** @param {Message | undefined} message */
       const hear = (message) => {
         if (this.#channel !== channel) return;
+        if (message?.result !== undefined) this.#patience.hasWaited(performance.now() - silentSince);
         expectMessage();
         try {
-          this.#hear(message);
+          if (message) this.#hear(message);
         } catch (failure) {
           fail(failure);
         }
@@ -225,8 +245,8 @@ export class LiveGroup {
     if (this.#staleBeats > 0) for (const query of this.#queries.values()) query.tellAnswer(this.#member);
     this.#staleBeats = 0;
     if (![...this.#queries.values()].every((query) => query.answer)) return;
+    if (this.#failures > 0) this.#patience.hasSucceeded();
     this.#failures = 0;
-    this.#silenceMs = silenceMinMs;
     this.#reasons.clear();
   }
 
@@ -239,8 +259,8 @@ export class LiveGroup {
     this.#isRenewed = isOfToken(failure) && this.#cluster.tokens.discard(token) && !this.#isRenewed;
     if (this.#isRenewed) return;
     if (failure instanceof FlotillaError && !isOfMember(failure)) return this.end(failure);
-    // On a slow network, one large result looks like silence.
-    if (failure instanceof Silent) this.#silenceMs = Math.min(2 * this.#silenceMs, silenceMaxMs);
+    // A member of release 1.2 sends a large result in one piece, which looks like silence on a slow network.
+    if (failure instanceof Silent) this.#patience.hasExpired(this.#patience.ms(silenceMinMs));
     this.#reasons.set(this.#member, reasonOf(failure));
     this.#member = this.#cluster.leave(this.#member);
     const hasTriedAll = ++this.#failures >= this.#cluster.members.length;

@@ -1,47 +1,157 @@
-// Live queries on the WebSocket of /live.
-/** @import { OpenChannel } from './types.js' */
-import { errorOf } from './errors.js';
-import { messageIn, readAnswer, send, urlOf } from './http.js';
+// The WebSocket of /live: its first message, parts and patches, and why it could not be opened.
+/** @import { Message, OpenChannel } from './types.js' */
+import { errorOf, NoSocket, reasonOf } from './errors.js';
+import { messageIn, NotSent, readAnswer, send, urlOf } from './http.js';
+
+/** The most that a member takes, less the room for an id. */
+const fieldsBytesMax = 65_500;
+
+/** @param {string} fields of a message */
+export function fitsSocket(fields) {
+  return 3 * fields.length <= fieldsBytesMax || new TextEncoder().encode(fields).length <= fieldsBytesMax;
+}
 
 /**
  * A WebSocket does not tell why it was refused, but a plain request does.
  * @param {string} member
  * @param {AbortSignal} signal
  */
-async function whyRefused(member, signal) {
-  const { status, message } = errorOf(await readAnswer(await send(member, '/live', { signal })));
-  return new Error(status === 401 || status === 404 ? 'it has no /live, which needs Flotilla 1.2 or newer' : message);
+export async function whyRefused(member, signal) {
+  try {
+    const { status, message } = errorOf(await readAnswer(await send(member, '/live', { signal, cache: 'no-store' })));
+    if (status >= 500) return new NotSent(message);
+    return new NoSocket(status === 401 || status === 404 ? 'it has no /live, which needs Flotilla 1.2 or newer' : message);
+  } catch (failure) {
+    return new NotSent(reasonOf(failure));
+  }
+}
+
+/**
+ * @typedef {object} Listener
+ * @property {() => void} onOpen
+ * @property {(text: string | undefined) => void} onText gets undefined for a part of a message that is not complete yet
+ * @property {(why: unknown) => void} onEnd
+ */
+
+/** Calls nothing after close(). */
+export class Socket {
+  isOpen = false;
+  #socket;
+  #closing = new AbortController();
+
+  /**
+   * @param {string} member
+   * @param {{ token: string | undefined, protocol?: 2 }} hello
+   * @param {Listener} listener
+   */
+  constructor(member, hello, { onOpen, onText, onEnd }) {
+    const { signal } = this.#closing;
+    const socket = this.#socket = new WebSocket(`${urlOf(member).replace(/^http/i, 'ws')}/live`);
+    let parts = '';
+    socket.onopen = () => {
+      if (signal.aborted) return;
+      this.isOpen = true;
+      socket.send(JSON.stringify(hello));
+      onOpen();
+    };
+    socket.onmessage = ({ data }) => {
+      if (signal.aborted) return;
+      const text = String(data);
+      if (text[0] !== '+' && text[0] !== '=') return onText(text);
+      parts += text.slice(1);
+      if (text[0] === '+') return onText(undefined);
+      const whole = parts;
+      parts = '';
+      onText(whole);
+    };
+    socket.onerror = socket.onclose = async () => {
+      socket.onerror = socket.onclose = () => {};
+      if (signal.aborted) return;
+      const why = this.isOpen ? new Error('the connection has ended') : await whyRefused(member, signal);
+      if (!signal.aborted) onEnd(why);
+    };
+  }
+
+  /**
+   * Requires: isOpen.
+   * @param {number} id
+   * @param {string} fields
+   */
+  send(id, fields) {
+    this.#socket.send(`{"id":${id},${fields}}`);
+  }
+
+  close() {
+    this.isOpen = false;
+    this.#closing.abort();
+    this.#socket.close();
+  }
+}
+
+/**
+ * Throws unless the text is a message.
+ * @param {string} text
+ */
+export function socketMessageIn(text) {
+  const message = messageIn(text);
+  if (!message) throw new Error('its messages are not those of a member');
+  return message;
+}
+
+/**
+ * @param {string} old the text of the last result
+ * @param {NonNullable<Message['patch']>} patch
+ */
+function patched(old, patch) {
+  const bytes = new TextEncoder().encode(old);
+  const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+  return patch.map((step) => typeof step === 'string' ? step : decoder.decode(bytes.subarray(...step))).join('');
 }
 
 /** @type {OpenChannel} */
 export const openSocket = (member, token, hear, fail) => {
-  const socket = new WebSocket(`${urlOf(member).replace(/^http/i, 'ws')}/live`);
-  const closing = new AbortController();
-  /** @type {string[] | undefined} */
-  let unsent = [JSON.stringify({ token })];
-  /** @param {string} text */
-  const say = (text) => unsent ? unsent.push(text) : socket.send(text);
+  /** @type {Map<number, { fields: string, lastResult: string }>} */
+  const queries = new Map();
+  let hasHeard = false;
 
-  socket.onopen = () => {
-    unsent?.forEach((text) => socket.send(text));
-    unsent = undefined;
-  };
-  socket.onmessage = ({ data }) => {
-    const message = messageIn(data);
-    if (message) hear(message);
-    else fail(new Error('its messages are not those of a member'));
-  };
-  socket.onerror = socket.onclose = () => {
-    socket.onerror = socket.onclose = null;
-    if (unsent) whyRefused(member, closing.signal).then(fail, fail);
-    else fail(new Error('the connection has ended'));
-  };
-  return {
-    start: (id, { fields }) => say(`{"id":${id},${fields}}`),
-    stop: (id) => say(`{"id":${id},"stop":true}`),
-    close() {
-      closing.abort();
-      socket.close();
+  /** @param {string} text */
+  function read(text) {
+    const message = socketMessageIn(text);
+    const query = queries.get(message.id ?? -1);
+    if (!query || message.error !== undefined) return message;
+    query.lastResult = message.patch ? patched(query.lastResult, message.patch) : text;
+    return message.patch ? socketMessageIn(query.lastResult) : message;
+  }
+
+  /** @type {Listener} */
+  const listener = {
+    onOpen: () => queries.forEach(({ fields }, id) => socket.send(id, fields)),
+    onText(text) {
+      const isFirst = !hasHeard;
+      hasHeard = true;
+      try {
+        const message = text === undefined ? undefined : read(text);
+        if (!isFirst || message?.status !== 400 || message.id !== undefined) return hear(message);
+        // A member of release 1.2 refuses the field `protocol`.
+        socket.close();
+        socket = new Socket(member, { token }, listener);
+        hear(undefined);
+      } catch (failure) {
+        fail(failure);
+      }
     },
+    onEnd: fail,
+  };
+  let socket = new Socket(member, { token, protocol: 2 }, listener);
+  return {
+    start(id, { fields }) {
+      queries.set(id, { fields, lastResult: '' });
+      if (socket.isOpen) socket.send(id, fields);
+    },
+    stop(id) {
+      queries.delete(id);
+      if (socket.isOpen) socket.send(id, '"stop":true');
+    },
+    close: () => socket.close(),
   };
 };

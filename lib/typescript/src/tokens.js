@@ -1,10 +1,16 @@
 /** @import { ClientOptions } from './types.js' */
-import { Unavailable } from './errors.js';
+import { signedOut, Unavailable } from './errors.js';
 import { headerValue } from './http.js';
 import { wait } from './waiting.js';
 
 /** @param {unknown} token one from a file ends with a line break */
 const checked = (token) => headerValue('a token', typeof token === 'string' ? token.trimEnd() : token);
+
+export class TokenIsLate extends Unavailable {
+  constructor() {
+    super('the function `token` has not returned in time', 'timeout');
+  }
+}
 
 /** The token of a client. All calls and live queries share one renewal. */
 export class Tokens {
@@ -13,28 +19,67 @@ export class Tokens {
   #token;
   /** @type {Promise<string> | undefined} */
   #renewal;
+  #renewalBegan = 0;
 
   /** @param {ClientOptions['token']} source */
   constructor(source) {
     this.exist = source !== undefined;
-    if (typeof source === 'function') this.#source = async () => checked(await source());
-    else if (this.exist) this.#token = checked(source);
+    if (typeof source === 'function') {
+      this.#source = async () => {
+        const token = await source();
+        if (token === null) throw signedOut();
+        return checked(token);
+      };
+    } else if (this.exist) {
+      this.#token = checked(source);
+    }
+  }
+
+  /** Whether the application's function is running. */
+  get isAwaited() {
+    return this.#renewal !== undefined;
   }
 
   /**
+   * Throws what the function has thrown, the signal's reason, or Unavailable after `ms`.
    * @param {number} ms
    * @param {AbortSignal} signal
    */
   async get(ms, signal) {
     if (this.#token !== undefined || !this.#source) return this.#token;
-    const renewal = this.#renewal ??= this.#source();
-    try {
-      const token = await wait(ms, signal, renewal);
-      if (token === undefined) throw new Unavailable('the function `token` has not returned in time', 'timeout');
-      return this.#token = token;
-    } finally {
-      if (this.#renewal === renewal) this.#renewal = undefined;
+    const token = await wait(ms, signal, this.#renew(this.#source, ms));
+    signal.throwIfAborted();
+    if (token === undefined) throw new TokenIsLate();
+    return token;
+  }
+
+  /**
+   * Works like get(), but calls the function again each time that it has not returned after `ms`.
+   * @param {number} ms
+   * @param {AbortSignal} signal
+   */
+  async getPatiently(ms, signal) {
+    for (;;) {
+      try {
+        return await this.get(ms, signal);
+      } catch (failure) {
+        if (!(failure instanceof TokenIsLate) || signal.aborted) throw failure;
+      }
     }
+  }
+
+  /**
+   * Joins the renewal that is under way, unless that has used up half of `ms` and may hang.
+   * @param {() => Promise<string>} source
+   * @param {number} ms
+   */
+  #renew(source, ms) {
+    if (this.#renewal && performance.now() - this.#renewalBegan < ms / 2) return this.#renewal;
+    this.#renewalBegan = performance.now();
+    const renewal = this.#renewal = source().then((token) => this.#token ??= token).finally(() => {
+      if (this.#renewal === renewal) this.#renewal = undefined;
+    });
+    return renewal;
   }
 
   /**

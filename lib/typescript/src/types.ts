@@ -2,24 +2,33 @@
 import type { FlotillaError } from './errors.js';
 
 export interface ClientOptions<F extends Functions = Untyped> {
-  /** A function is called for the first request, and again whenever a member no longer accepts its last token. */
-  token?: string | (() => string | Promise<string>) | undefined;
+  /**
+   * A function is called for the first request, and again whenever a member no longer accepts its last token. It returns null
+   * if the user is signed out.
+   */
+  token?: string | (() => string | null | Promise<string | null>) | undefined;
   /** What `flotilla-types` has generated for your program. */
   api?: Api<F>;
-  /** For each call, with all of its attempts. Default: 30,000. */
+  /** For each call, with all of its attempts. It begins again whenever an earlier call is answered. Default: 30,000. */
   timeoutMs?: number;
 }
 
 export interface CallOptions {
   /** A command takes effect at most once for each id. Default: a new one. */
   requestId?: string;
+  /** Includes the wait for earlier calls. */
   timeoutMs?: number;
+  /** Ends the wait. The call then throws the signal's reason if it has had no effect, and otherwise OutcomeUnknown. */
+  signal?: AbortSignal | undefined;
 }
 
 export interface QueryOptions {
   /** The default is `linearizable`. `session` needs no leader, and sees all that this client has written or seen. */
   consistency?: 'linearizable' | 'session' | 'local';
+  /** Includes the wait for earlier calls. */
   timeoutMs?: number;
+  /** Stops the query, which then throws the signal's reason. */
+  signal?: AbortSignal | undefined;
 }
 
 export interface Observer<T> {
@@ -88,18 +97,23 @@ export interface Message {
   status?: number;
   name?: string;
   data?: unknown[];
+  fields?: Record<string, unknown>;
   ended?: boolean;
   stale?: string;
+  patch?: (string | [begin: number, end: number])[];
 }
 
 export interface Request {
   path: string;
   parameters: Record<string, string>;
-  body: string;
+  body?: string;
   requestId?: string;
+  /** The same request as the fields of a message of /live, if it has that form. */
+  fields?: string;
+  endsSignIn?: boolean;
 }
 
-/** A query or statement, both as a request and as the fields of a message of /live. */
+/** A query or statement. Its fields are those that follow it live. */
 export interface Question extends Request {
   fields: string;
 }
@@ -110,5 +124,6 @@ export interface Channel {
   stop(id: number): void;
   close(): void;
 }
+/** `hear` gets undefined if a part of a message has arrived. */
 export type OpenChannel =
-  (member: string, token: string | undefined, hear: (message: Message) => void, fail: (why: unknown) => void) => Channel;
+  (member: string, token: string | undefined, hear: (message: Message | undefined) => void, fail: (why: unknown) => void) => Channel;

@@ -1,0 +1,181 @@
+// Calls or queries on a WebSocket. It judges its member by what arrives there.
+/** @import { Message, Request } from './types.js' */
+import { errorOf, isOfToken, NoSocket, Silent } from './errors.js';
+import { isBrowser } from './http.js';
+import { Socket, socketMessageIn, whyRefused } from './socket.js';
+import { onAbort, wait } from './waiting.js';
+
+const silenceMinMs = 500;  // a member that works on a request sends something every 200 ms
+// An open socket keeps Node.js from exiting.
+const idleMs = isBrowser ? 60_000 : 1000;
+
+/**
+ * @typedef {object} Pending
+ * @property {(answer: Message) => void} resolve
+ * @property {(failure: unknown) => void} reject
+ * @property {boolean} needsLeader
+ * @property {number} patienceMs
+ */
+
+export class RequestSocket {
+  #member;
+  #socket;
+  #patience;
+  #ending = new AbortController();
+  /** @type {Promise<true>} */
+  #opening;
+  /** @type {Promise<Error> | undefined} */
+  #probe;
+  #openers = 0;
+  /** @type {Map<number, Pending>} */
+  #pending = new Map();
+  #lastId = 0;
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
+  #timer;
+  #silentSince = 0;
+  /** @type {string | undefined} why the member was not ready at its last heartbeat */
+  #stale;
+
+  /**
+   * @param {string} member
+   * @param {string | undefined} token
+   * @param {import('./waiting.js').Patience} patience
+   */
+  constructor(member, token, patience) {
+    this.#member = member;
+    this.token = token;
+    this.#patience = patience;
+    let onOpen = () => {};
+    this.#opening = new Promise((resolve) => { onOpen = () => resolve(true); });
+    this.#socket = new Socket(member, { token, protocol: 2 }, {
+      onOpen,
+      onText: (text) => this.#hear(text),
+      onEnd: (why) => this.close(why),
+    });
+  }
+
+  get isOpen() {
+    return this.#socket.isOpen;
+  }
+
+  get hasEnded() {
+    return this.#ending.signal.aborted;
+  }
+
+  /**
+   * Waits until the socket is open. No request has been sent if this throws.
+   * @param {number} patienceMs
+   * @param {AbortSignal} signal
+   */
+  async open(patienceMs, signal) {
+    if (this.isOpen) return;
+    const waiting = new AbortController();
+    const forget = [signal, this.#ending.signal].map((one) => onAbort(one, () => waiting.abort(one.reason)));
+    const halfMs = this.#patience.ms(Math.max(patienceMs, silenceMinMs)) / 2;
+    ++this.#openers;
+    try {
+      if (await wait(halfMs, waiting.signal, this.#opening)) return;
+      waiting.signal.throwIfAborted();
+      // Some proxies pass plain requests, and never answer an upgrade.
+      this.#probe ??= whyRefused(this.#member, this.#ending.signal);
+      const refusal = await wait(halfMs, waiting.signal, Promise.race([this.#opening, this.#probe]));
+      if (refusal instanceof NoSocket) await wait(2 * halfMs, waiting.signal, this.#opening);
+      if (this.isOpen) return;
+      waiting.signal.throwIfAborted();
+      if (!refusal) this.#patience.hasExpired(2 * halfMs);
+      this.close(refusal ?? new Silent('it does not answer in time'));
+      throw this.#ending.signal.reason;
+    } finally {
+      --this.#openers;
+      forget.forEach((one) => one());
+      this.#setTimer();
+    }
+  }
+
+  /**
+   * Returns the member's answer, which may be an error. Throws if the socket ends first, or the signal fires. A
+   * FlotillaError is then the cause that the member has given.
+   * @param {Request} request
+   * @param {number} patienceMs
+   * @param {AbortSignal} [signal] stops a query
+   * @returns {Promise<Message>}
+   */
+  ask(request, patienceMs, signal) {
+    const id = ++this.#lastId;
+    let forget = () => {};
+    return new Promise((resolve, reject) => {
+      this.#ending.signal.throwIfAborted();
+      signal?.throwIfAborted();
+      if (this.#pending.size === 0) this.#silentSince = performance.now();
+      this.#pending.set(id, { resolve, reject, needsLeader: needsLeader(request), patienceMs });
+      this.#socket.send(id, String(request.fields));
+      this.#setTimer();
+      forget = onAbort(signal, () => {
+        if (this.#pending.delete(id)) this.#socket.send(id, '"stop":true');
+        this.#setTimer();
+        reject(signal?.reason);
+      });
+    }).finally(() => forget());
+  }
+
+  /** @param {unknown} why is thrown by all requests that have no answer yet */
+  close(why = new Error('the connection has ended')) {
+    if (this.hasEnded) return;
+    this.#ending.abort(why);
+    clearTimeout(this.#timer);
+    this.#socket.close();
+    for (const { reject } of this.#pending.values()) reject(why);
+    this.#pending.clear();
+  }
+
+  /** @param {string | undefined} text */
+  #hear(text) {
+    try {
+      const message = text === undefined ? undefined : socketMessageIn(text);
+      if (message?.error !== undefined && message.id === undefined) throw this.#causeIn(message);
+      this.#stale = message?.stale;
+      // A member without a leader goes on sending heartbeats, but they are no progress.
+      if (this.#stale !== undefined && [...this.#pending.values()].some((one) => one.needsLeader)) return;
+      if (this.#pending.size > 0) this.#patience.hasWaited(performance.now() - this.#silentSince);
+      this.#silentSince = performance.now();
+      if (message?.id === undefined) return;
+      this.#patience.hasSucceeded();
+      this.#pending.get(message.id)?.resolve(message);
+      this.#pending.delete(message.id);
+      this.#setTimer();
+    } catch (failure) {
+      this.close(failure);
+    }
+  }
+
+  /** @param {Message} message */
+  #causeIn(message) {
+    const cause = errorOf(message);
+    // A member of release 1.2 refuses the first message. And over HTTP, a member without a token of its own serves
+    // loopback clients, whatever they send in its place.
+    const isForHttp = cause.status === 400 || (isOfToken(cause) && !this.token?.startsWith('flt_'));
+    return isForHttp && cause.code !== 'outcome_unknown' ? new NoSocket(cause.message) : cause;
+  }
+
+  #setTimer() {
+    clearTimeout(this.#timer);
+    if (this.hasEnded || (this.#pending.size === 0 && this.#openers > 0)) return;
+    if (this.#pending.size === 0) {
+      this.#timer = setTimeout(() => this.close(), idleMs);
+      return;
+    }
+    const wantedMs = Math.min(...[...this.#pending.values()].map((one) => one.patienceMs));
+    const ms = this.#patience.ms(Math.max(wantedMs, silenceMinMs));
+    const leftMs = () => this.#silentSince + ms - performance.now();
+    this.#timer = setTimeout(() => {
+      if (leftMs() > 0) return this.#setTimer();
+      this.#patience.hasExpired(ms);
+      this.close(new Silent(this.#stale ?? 'it does not answer in time'));
+    }, leftMs());
+  }
+}
+
+/** @param {Request} request */
+export function needsLeader(request) {
+  return (request.parameters.consistency ?? 'linearizable') === 'linearizable';
+}
