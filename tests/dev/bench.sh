@@ -20,6 +20,7 @@
 #   queries       Compare a query of one row with a GET and with an application's route, and measure what 1,000 live queries
 #                 cost commands. This takes 90 seconds, or 30 with `--only routes`. Further flags: --rounds,
 #                 --seconds (of a measurement), --connections, --live, --directory.
+#   browser       Compare 300 calls of the TypeScript client with plain fetch(), in Chromium with a round trip of 150 ms.
 #   import        Compare an import of a million rows with batched puts. Argument: the number of rounds.
 #   typed_files   Compare a CSV import and export of a million typed rows with the sqlite3 shell. Argument: the number of rounds.
 #   journal       Measure the journal, the background check and a restore. Argument: the number of rounds.
@@ -60,6 +61,12 @@ bench_domain() {
     exec python3 -B tests/bench/domain/rows.py --build build/release "$@"
 }
 
+bench_browser() {
+  install_missing chromium
+  install_node_modules tests/page && build release $cli examples/auction &&
+    FLOTILLA_PROGRAM=$PWD/build/release/$cli AUCTION=$PWD/build/release/examples/auction exec node tests/page/bench.mjs
+}
+
 bench_watchers() {
   build release $cli tests/http/test_watchers &&
     FLOTILLA_PROGRAM=$PWD/build/release/$cli WATCHERS=${1:-1000} CHANGES_PER_SECOND=${2:-10000} SECONDS_LONG=20 \
@@ -70,7 +77,7 @@ install_missing "${library_packages[@]}"
 case ${1:-} in
   '') build_peers && "${compare[@]}" && bench_domain --rows all ;;
   -*) build_peers && exec "${compare[@]}" "$@" ;;
-  domain | watchers) "bench_$1" "${@:2}" ;;
+  browser | domain | watchers) "bench_$1" "${@:2}" ;;
   footprint) build release packaging/libflotilla-c.so.1 && exec tests/install/footprint.py build/release ;;
   *)
     [ -n "${programs[$1]:-}" ] || die "there is no benchmark \"$1\"" "./dev bench --help lists them"

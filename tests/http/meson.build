@@ -12,9 +12,12 @@ test('watchers', executable('test_watchers', 'watchers_test.cpp', dependencies: 
 # In a browser. Nothing else runs beside it, because the page must notice silence within seconds.
 test('page', find_program('../page/run.sh'),
   env: program + {'DECLARED_TABLES': declared_tables.full_path(), 'AUCTION': ladder['auction'].full_path(),
-    'TEST_APT': 'chromium', 'TEST_NPM': 'tests/page'},
+    'TEST_APT': 'chromium', 'TEST_NPM': 'tests/page tests/javascript tests/react'},
   depends: [flotilla_program, declared_tables, ladder['auction']], suite: ['system', 'release'], timeout: 900, is_parallel: false, priority: -1)
 test('typescript_client', find_program('../typescript/run.sh'), args: 'remote_test.mjs', env: program + {'AUCTION': ladder['auction'].full_path(),
+    'TEST_NPM': 'tests/typescript'},
+  depends: [flotilla_program, ladder['auction']], suite: ['system', 'release'], timeout: 300)
+test('typescript_order', find_program('../typescript/run.sh'), args: 'order_test.mjs', env: program + {'AUCTION': ladder['auction'].full_path(),
     'TEST_NPM': 'tests/typescript'},
   depends: [flotilla_program, ladder['auction']], suite: ['system', 'release'], timeout: 300)
 test('proxy', find_program('../typescript/run.sh'), args: 'proxy_test.mjs', env: program + {'AUCTION': ladder['auction'].full_path(),

@@ -59,11 +59,15 @@ test('the proxy grants nothing, and the checks of the name and the origin hold',
   assert.match(String(await once(own, 'message')), /"status":401/);
 });
 
-test('the client says what a proxy lacks', async (context) => {
+test('the client says what a proxy lacks, and sends its calls and queries over HTTP', async (context) => {
   [[, globalThis.WebSocket]] = transports;
   const seen = new Seen();
-  connect(context, [await startNginx((site) => site.replace(/proxy_set_header Upgrade.*/, ''))], auction.tokens.bob).live('board', [], seen);
+  const client = connect(context, [await startNginx((site) => site.replace(/proxy_set_header Upgrade.*/, ''))], auction.tokens.bob);
+  client.live('board', [], seen);
   await seen.fails({ message: /pass on the headers `Upgrade`/ });
+  const lot = Number(await auction.openLot('plain', 0));
+  await Promise.all([1, 2, 3].map((amount) => client.call('bid', { lot, amount })));
+  assert.equal((await client.query('history', [lot, ''])).bids.length, 3);
 });
 
 for (const [name, socket] of transports) {

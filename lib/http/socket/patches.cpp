@@ -1,10 +1,9 @@
 #include "http/socket/patches.hpp"
 
 #include <algorithm>
-#include <array>
 #include <atomic>
 #include <bit>
-#include <cstring>
+#include <functional>
 #include <iterator>
 #include <optional>
 
@@ -56,14 +55,7 @@ class UniqueBlocks {
   static constexpr std::size_t several = none - 1;
 
   std::size_t slot_of(std::string_view rest) const {
-    std::array<std::uint64_t, patch_block_bytes / 8> words{};
-    std::memcpy(words.data(), rest.data(), patch_block_bytes);
-    std::uint64_t hash = 0;
-    for (const std::uint64_t word : words) {
-      hash = (hash ^ word) * 0x9e3779b97f4a7c15U;
-      hash ^= hash >> 32;
-    }
-    return static_cast<std::size_t>(hash) & (slots_.size() - 1);
+    return std::hash<std::string_view>()(rest.substr(0, patch_block_bytes)) & (slots_.size() - 1);
   }
 
   std::string_view text_;
@@ -105,7 +97,8 @@ std::vector<PatchStep> difference(std::string_view old, std::string_view wanted)
     const std::string_view rest = wanted.substr(at, end - at);
     const std::optional<std::size_t> found = blocks.find(rest);
     if (!found) {
-      ++at;
+      // New text is crossed in growing strides. They are odd, so they still meet the blocks of a long match.
+      at += std::min((at - done) / 1024 | 1U, patch_block_bytes - 1);
       continue;
     }
     const std::size_t before = common_suffix_length(old.substr(0, *found), wanted.substr(done, at - done));

@@ -83,11 +83,12 @@ export class Cluster {
   }
 
   /**
-   * Returns for how long a member may be silent. There must be time left for the last member.
+   * Returns for how long a member may be silent. That is more than the two seconds between its heartbeats, which go on during a
+   * slow upload, unless no time would be left for the last member.
    * @param {number} timeoutMs
    */
   patienceMs(timeoutMs) {
-    return 2 * Math.min(1000, timeoutMs / (3 * this.members.length));
+    return Math.min(2500, 2 * timeoutMs / (3 * this.members.length));
   }
 }
 
