@@ -6,7 +6,7 @@ let client;
 
 function sentenceOf(error) {
   if (error.status === 401) return 'Your token is wrong or revoked.';
-  if (error.name === 'too_low') return `Bid more than ${error.data[0]} €.`;
+  if (error.name === 'too_low') return `Bid more than ${error.fields.price} €.`;
   if (error.name === 'closed') return 'This lot is closed.';
   if (error.code === 'outcome_unknown') return 'No member answers, so it is not known whether this has arrived.';
   return error.message;

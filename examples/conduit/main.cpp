@@ -111,12 +111,13 @@ web::Response explain(const Error& error, const web::Response& usual) {
 int main(int argc, char** argv) {
   using namespace conduit;
   Commands all;
-  all.add(users, follows, articles, article_ids, comments, favorites)
+  all.add(users, follows, articles, article_ids, comments, favorites, issuer)
       .add(model::correctable(users, articles, comments));
   add_commands(all);
   add_queries(all);
 
   web::Routes api;
+  api.uses_web_json = true;
   add_user_routes(api);
   add_article_routes(api);
   api.allow_visitors(sign_up, get_profile, get_article, get_articles, get_comments, get_tags);

@@ -23,10 +23,17 @@ namespace flotilla::detail {
 class Rejected : public std::runtime_error {
  public:
   Rejected(Errc code, const std::string& message) : std::runtime_error(message), code_(code) {}
-  Error error() const { return {code_, what()}; }
+  /// For the library: the same, for a message that quotes no key and no value, so that an end user may see it.
+  static Rejected without_data(Errc code, const std::string& message) {
+    Rejected rejected(code, message);
+    rejected.may_quote_data_ = false;
+    return rejected;
+  }
+  Error error() const;
 
  private:
   Errc code_;
+  bool may_quote_data_ = true;
 };
 
 /// Throws model::Missing. `key` is encoded as a value. It is empty if a selection has no row.
@@ -82,6 +89,11 @@ struct PageOf {
   std::vector<Row> rows;
   Bytes next;  ///< pass this to page() to get the next rows, also in a later transaction; empty after the last page
 };
+
+/// Outside a command, page() also takes a cursor in the text forms that JSON gives it. These two convert what page() takes and
+/// what it returns, so that no key is mistaken for such a text.
+Bytes cursor_from_caller(std::string_view next);
+Bytes cursor_for_caller(Bytes next);
 
 /// Changes the bounds of a Range.
 struct Ranges {
@@ -226,11 +238,11 @@ class Selection {
   /// Rejected if that page belongs to another table, index or direction.
   PageOf<Pair> page(std::size_t count, std::string_view next = {}) const {
     Pairs range = Bounds::copy(range_);
-    if (!next.empty()) Bounds::continue_at(range, source_.key_of_cursor(next, range));
+    if (!next.empty()) Bounds::continue_at(range, source_.key_of_cursor(cursor_from_caller(next), range));
     PageOf<Pair> result;
     for (const KeyValue pair : range) {
       if (result.rows.size() == count) {
-        result.next = source_.cursor_of(Bounds::place_of(range, pair), range);
+        result.next = cursor_for_caller(source_.cursor_of(Bounds::place_of(range, pair), range));
         break;
       }
       result.rows.push_back(source_.row_of(pair));

@@ -143,7 +143,7 @@ class StreamListener {
 /// Options of a port without a database. Those with the same name in Options have the same meaning.
 struct StreamMuxOptions {
   Address listen = {};  ///< "host:port"; port 0 picks a free one. If empty, the mux can only dial
-  unsigned unclassified_max = 256;
+  unsigned unclassified_max = 1'000'000;
   std::chrono::milliseconds classify_timeout{2000};
   unsigned connections_max = 4096;
   unsigned connections_per_address_max = 1024;

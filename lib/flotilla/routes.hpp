@@ -1,6 +1,7 @@
 // Routes of the application, on the HTTP server of a member. docs/routes.md teaches them.
 //
 //   web::Routes routes;
+//   routes.uses_web_json = true;
 //   routes.get("/api/notes/{id}", web::signed_in("web"),
 //              [](web::Request& request) { return request.query(note_of(request.path<int>("id"))); });
 //   return run_command_line(argc, argv, commands, routes);
@@ -91,7 +92,8 @@ struct Response {
   }
 };
 
-/// Returns a value as readable JSON (docs/values.md). It may have any type that a Command can return.
+/// Returns a value as readable JSON (docs/values.md). It may have any type that a Command can return. Routes::uses_web_json applies
+/// on the thread of a handler or of Routes::on_error.
 template <class T>
 [[nodiscard]] Response json(const T& value, unsigned status = 200) {
   return {status, detail::route_json(detail::route_type<T>(), encode_value(value), std::nullopt), "application/json"};
@@ -150,10 +152,12 @@ class Calls {
   bool has_all_rights_;
 };
 
-/// Calls with all permissions, in which txn.caller() is empty. They ignore the parameter `consistency`.
+/// Calls with all permissions, in which txn.caller() is empty. They ignore the parameter `consistency`. They fail with the
+/// status 401 if the request's token or sign-in has ended, unless the handler itself has ended it.
 class ApplicationCalls : public Calls {
  public:
-  /// Calls on the DB itself are independent of the request, so they do not use its Idempotency-Key.
+  /// Calls on the DB itself are independent of the request, so they do not use its Idempotency-Key. The request's token is
+  /// checked only here, and a failure goes to refuse().
   DB& db() const;
 
  private:
@@ -173,7 +177,8 @@ class Request : public Calls {
   T path(std::string_view name) const {
     return decoded<T>(encoded_part(detail::route_type<T>(), name));
   }
-  /// Returns a parameter after the `?`. It is required, unless T is a std::optional or you pass a default.
+  /// Returns a parameter after the `?`. It is required, unless T is a std::optional or you pass a default. With
+  /// Routes::uses_web_json, a vector or a set has one element for each time that the parameter is given.
   template <class T = std::string>
   T parameter(std::string_view name) const {
     return decoded<T>(encoded_parameter(detail::route_type<T>(), name));
@@ -190,6 +195,9 @@ class Request : public Calls {
   std::string_view raw_body() const;
   /// Returns an empty text if there is no such header. Several headers with this name are joined with commas.
   std::string header(std::string_view name) const;
+
+  /// The IP address of the connection's other end, without a port. Behind a proxy, that is the proxy.
+  const std::string& client_address() const;
 
   /// What txn.caller() returns in the calls of this request. It is empty for a visitor, and for HttpOptions::token.
   std::string_view caller() const;
@@ -272,7 +280,8 @@ class Routes {
 
   /// Web origins whose pages may call these routes, besides HttpOptions::origins. "*" stands for all.
   std::vector<std::string> origins = {};
-  /// Gets each error of these routes with the default response, and returns the response to send. It must not block. Thread: any.
+  /// Gets each error of these routes with the default response, and returns the response to send. For a visitor or a sign-in, the
+  /// library's errors have no keys or values any more. It must not block. Thread: any.
   std::function<Response(const Error& error, const Response& usual)> on_error = {};
   /// Whether Request::body() skips the fields that its type lacks, instead of refusing them.
   bool ignores_unknown_fields = false;
@@ -282,6 +291,9 @@ class Routes {
   /// get at most half of each.
   unsigned threads_max = 64;
   unsigned waiting_max = 1024;
+  /// Makes the routes speak the JSON that web clients expect, in which every string is a string (docs/routes.md#the-webs-json).
+  /// New programs should set it. Without it, routes also accept and return the spellings that are meant for operators.
+  bool uses_web_json = false;
 
  private:
   friend class http::Application;

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <memory>
 #include <new>
 #include <utility>
@@ -8,6 +9,8 @@
 
 #include "common/access.hpp"
 #include "flotilla/detail/cause.hpp"
+#include "flotilla/detail/end_users.hpp"
+#include "flotilla/detail/handler_jobs.hpp"
 #include "flotilla/detail/request_report.hpp"
 #include "flotilla/http.hpp"
 #include "http/application/visit.hpp"
@@ -34,6 +37,7 @@ struct Server {
   const std::unique_ptr<const Application> application;  ///< nullptr without routes
   const Listings listings{options.listings_max};
   Page page = {};
+  std::atomic<std::chrono::steady_clock::time_point> next_warning = {};  ///< see warn_of()
 };
 
 struct Connection {
@@ -41,6 +45,7 @@ struct Connection {
   const HttpOptions& options;
   const Application* application;
   AsioStream& client;
+  std::atomic<std::chrono::steady_clock::time_point>& next_warning;
   Watchdog watchdog{client};
   detail::HeldMemory body{client.stream()};
   boost::beast::flat_buffer buffer = {};
@@ -102,7 +107,7 @@ Reply refusal_of(const Arrival& arrival, const boost::system::error_code& error)
 
 asio::awaitable<void> answer_preflight(Exchange& exchange) {
   Reply reply = make_reply(beast::status::no_content, {}, {});
-  set_preflight_headers(reply);
+  set_preflight_headers(exchange.request, reply);
   co_await exchange.send(std::move(reply));
 }
 
@@ -190,8 +195,25 @@ asio::awaitable<boost::system::error_code> read_body(AsioStream& client, boost::
   co_return error;
 }
 
+/// Returns "::1" for "[::1]:80". The address of a Unix socket has no port.
+std::string host_in(const Address& remote) {
+  if (remote.starts_with("unix:")) return remote;
+  std::string host = remote.substr(0, remote.rfind(':'));
+  if (host.starts_with('[')) host = host.substr(1, host.size() - 2);
+  return host;
+}
+
 void mark_as_known(Connection& connection) {
   if (std::exchange(connection.stranger, false)) detail::set_stranger(connection.client.stream(), false);
+}
+
+/// Logs a host or an origin that is not listed. Anybody can cause that, so there is at most one line a minute.
+void warn_of(const Connection& connection, const std::optional<Objection>& objection) {
+  if (!objection || !objection->lacks_setting) return;
+  const auto now = std::chrono::steady_clock::now();
+  auto due = connection.next_warning.load();
+  if (now >= due && connection.next_warning.compare_exchange_strong(due, now + std::chrono::minutes(1)))
+    detail::log_handler_error(connection.db, "an HTTP request was refused: " + objection->why, LogLevel::warning);
 }
 
 /// Finds the route and the caller from the header. Returns the refusal, if there is one.
@@ -203,8 +225,10 @@ asio::awaitable<std::optional<Reply>> identify(Connection& connection, Arrival& 
   arrival.is_malformed = !target;
   if (target) arrival.target = std::move(*target);
   if (connection.application != nullptr && connection.application->owns(path)) {
-    arrival.visit.emplace(Visit{connection.db, *connection.application, connection.options, request});
+    arrival.visit.emplace(Visit{connection.db, *connection.application, connection.options, request,
+                                host_in(connection.client.stream().remote())});
     std::optional<Reply> refused = co_await admit_visit(*arrival.visit, path, connection.authenticator);
+    warn_of(connection, arrival.visit->objection);
     if (!refused && !arrival.visit->is_visitor()) mark_as_known(connection);
     co_return refused;
   }
@@ -214,6 +238,7 @@ asio::awaitable<std::optional<Reply>> identify(Connection& connection, Arrival& 
   }
   const Admission admission = admit(request, arrival.routing.is_open, connection.client.stream().remote(),
                                     connection.options, connection.application != nullptr);
+  warn_of(connection, admission.objection);
   if (admission.objection) co_return refusal(admission.objection->status, admission.objection->why);
   arrival.admitted_as = admission.as;
   if (admission.as == Admission::As::holder) {
@@ -312,7 +337,7 @@ asio::awaitable<bool> read_request(Connection& connection, Arrival& arrival) {
 
 asio::awaitable<void> serve(DB& db, std::shared_ptr<Server> server, AsioStream client) {
   const HttpOptions& options = server->options;
-  Connection connection{db, options, server->application.get(), client};
+  Connection connection{db, options, server->application.get(), client, server->next_warning};
   detail::HeldMemory unsent(client.stream());
   if (connection.stranger) detail::set_stranger(client.stream(), true);
   for (bool more = true; more;) {
@@ -322,6 +347,8 @@ asio::awaitable<void> serve(DB& db, std::shared_ptr<Server> server, AsioStream c
     arrival.parser.body_limit(UINT64_MAX);  // until limit_body()
     if (!co_await read_request(connection, arrival)) break;
     const Request& request = arrival.parser.get();
+    // A proxy that speaks HTTP/1.0 may have seen another end of this body (RFC 9112, 6.1).
+    const bool has_doubtful_end = request.version() < 11 && request.count(beast::field::transfer_encoding) > 0;
     Exchange exchange{.db = db,
                       .options = options,
                       .listings = server->listings,
@@ -334,7 +361,7 @@ asio::awaitable<void> serve(DB& db, std::shared_ptr<Server> server, AsioStream c
                       .target = arrival.target,
                       .routing = arrival.routing,
                       .caller = arrival.caller,
-                      .keep_alive = request.keep_alive()};
+                      .keep_alive = request.keep_alive() && !has_doubtful_end};
     exchange.on_answer = [&connection, &arrival](unsigned status) { report(connection, arrival, status); };
     if (arrival.admitted_as == Admission::As::preflight) {
       co_await answer_preflight(exchange);
@@ -375,12 +402,16 @@ Result<void> start_server(DB& db, HttpOptions options, std::unique_ptr<const App
   auto begun = db.subscribe(nothing, [](const News&) {});
   if (!begun) return tl::unexpected(begun.error());
   const auto keeps_changes = std::make_shared<Subscription>(std::move(*begun));
-  // All methods begin with one of these letters: CONNECT, DELETE, GET, HEAD, OPTIONS, PATCH, POST, PUT, TRACE.
-  return db.streams().peeked_service("CDGHOPT", [&db = db.pinned(), server, keeps_changes](Stream stream) {
+  // The usual methods begin with one of these letters: CONNECT, DELETE, GET, HEAD, OPTIONS, PATCH, POST, PUT, TRACE.
+  auto served = db.streams().peeked_service("CDGHOPT", [&db = db.pinned(), server, keeps_changes](Stream stream) {
     AsioStream client(std::move(stream));
     const auto thread = client.get_executor();
     boost::asio::co_spawn(thread, http::serve(db, server, std::move(client)), boost::asio::detached);
   });
+  if (!served) return served;
+  detail::mark_http_service(db.streams(), 'G');
+  if (server->application && server->application->settings().uses_web_json) detail::require_utf8_from_end_users(db);
+  return {};
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <sqlite3.h>
 
+#include "flotilla/detail/cause.hpp"
 #include "flotilla/detail/reading.hpp"
 #include "sql/callbacks.hpp"
 #include "sql/tokens.hpp"
@@ -274,6 +275,15 @@ void require_ok(int code) {
   throw std::runtime_error(code == SQLITE_TOOBIG ? "a value in SQL has at most 4 MiB" : sqlite3_errstr(code));
 }
 
+/// Any message about a statement may quote the values that it has read. A client's own statement reads only what that client may
+/// read, so it may learn what is wrong with it.
+static Error with_audience(const Error& error, const Request& request) {
+  detail::CauseSet causes = detail::CauseSet(error) | detail::Cause::quotes_data;
+  if (request.checks_permissions && error == Errc::invalid_argument)
+    causes.bits &= ~detail::CauseSet(detail::Cause::quotes_data).bits;
+  return {error.code(), error.message(), causes};
+}
+
 Result<void> execute(const ReadTxn& txn, const Request& request, Receiver& receiver) {
   const auto make = []() -> std::shared_ptr<void> { return std::make_shared<IdleEngines>(); };
   IdleEngines& idle = *static_cast<IdleEngines*>(Reading::cache(txn, make));
@@ -287,7 +297,7 @@ Result<void> execute(const ReadTxn& txn, const Request& request, Receiver& recei
   });
   if (txn.error()) return fail(*txn.error());  // a damaged table reads as empty
   // After a failure the engine is discarded, because the failure may have left a virtual table half declared.
-  if (run.budget.has_failed()) return fail(run.budget.failure());
+  if (run.budget.has_failed()) return fail(with_audience(run.budget.failure(), request));
   engine->end_run();
   idle.put(std::move(engine));
   return {};

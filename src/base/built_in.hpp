@@ -39,6 +39,7 @@ inline constexpr std::array built_ins{
     BuiltIn{.label = consumers_command_1_2, .release = "1.2"},
     BuiltIn{.label = "flotilla:import_sequences", .release = "1.2"},
     BuiltIn{.label = "__cancel_timers", .release = "1.2"},
+    BuiltIn{.label = "__tokens_1.2@2", .release = "1.3"},
     BuiltIn{.label = "__failed_timers", .release = "1.3"},
 };
 

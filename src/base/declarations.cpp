@@ -119,11 +119,18 @@ void add_query(detail::Declarations& to, const std::string& name,
   known = std::move(query);
 }
 
+void add_issuer(detail::Declarations& to, const std::string& name, const Bytes& rights) {
+  if (to.issuers.try_emplace(name, rights).first->second == rights || !to.wrong.empty()) return;
+  to.wrong = fmt::format(
+      "the issuer {} is registered with two sets of permissions. Give each role an issuer of its own", in_quotes(name));
+}
+
 void add_all(detail::Declarations& to, const detail::Declarations& other) {
   if (to.wrong.empty()) to.wrong = other.wrong;
   for (const auto& [name, table] : other.tables) add_table(to, table);
   for (const auto& [name, query] : other.queries) add_query(to, name, query);
   for (const auto& [name, is_dropped] : other.sequences) to.sequences[name] = is_dropped;
+  for (const auto& [name, rights] : other.issuers) add_issuer(to, name, rights);
   to.has_tokens = to.has_tokens || other.has_tokens;
   to.has_consumers = to.has_consumers || other.has_consumers;
   for (const auto& [command, versions] : other.needs) {

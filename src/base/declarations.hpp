@@ -14,10 +14,11 @@ namespace flotilla {
 /// The name of the table that holds an index.
 std::string index_table(std::string_view table, std::string_view index);
 
-/// These three never fail. They record the first invalid declaration in Declarations::wrong, and Commands::check() reports it.
+/// These four never fail. They record the first invalid declaration in Declarations::wrong, and Commands::check() reports it.
 void add_table(detail::Declarations& to, std::shared_ptr<const detail::TableDeclaration> table);
 void add_query(detail::Declarations& to, const std::string& name,
                std::shared_ptr<const detail::QueryDeclaration> query);
+void add_issuer(detail::Declarations& to, const std::string& name, const Bytes& rights);
 void add_all(detail::Declarations& to, const detail::Declarations& other);
 /// Returns a message about the first invalid or contradictory declaration; empty if there is none.
 std::string find_wrong(const detail::Declarations& declarations);

@@ -3,7 +3,9 @@
 #include <ostream>
 
 #include "base/advice.hpp"
+#include "flotilla/detail/cause.hpp"
 #include "flotilla/event.hpp"
+#include "flotilla/selection.hpp"
 #include "flotilla/status.hpp"
 
 namespace flotilla {
@@ -98,6 +100,10 @@ detail::CauseSet usual_causes(Errc code) {
 }  // namespace
 
 Error::Error(Errc code) : Error(code, category().message(static_cast<int>(code)), usual_causes(code)) {}
+
+Error detail::Rejected::error() const {
+  return {code_, what(), may_quote_data_ ? CauseSet(Cause::quotes_data) : CauseSet()};
+}
 
 const std::error_category& category() noexcept {
   static const auto& instance = *new Category;  // never destroyed, because threads may outlive static objects

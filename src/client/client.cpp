@@ -15,6 +15,7 @@
 #include "client/connector.hpp"
 #include "client/errands.hpp"
 #include "client/internal_calls.hpp"
+#include "client/issuer_rights.hpp"
 #include "client/protocol.hpp"
 #include "client/query_parts.hpp"
 #include "client/record.hpp"
@@ -177,6 +178,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   }
 
   const ClientOptions& options() const { return options_; }
+  const std::shared_ptr<client::IssuerRights>& issuer_rights() const { return issuer_rights_; }
   bool forked() const { return forked_since(fork_generation_); }
   bool is_in_completion() const { return calls_port_.is_own_thread(); }
   bool is_own_thread() const {
@@ -389,6 +391,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
 
   const std::uint64_t fork_generation_ = fork_generation();
   const ClientOptions options_;
+  const std::shared_ptr<client::IssuerRights> issuer_rights_ = std::make_shared<client::IssuerRights>();
   const std::shared_ptr<net::SecretFile> secrets_;
   std::string name_;  ///< the beginning of the names that this client gives to requests
   std::atomic<std::uint64_t> last_name_ = 0;
@@ -589,6 +592,11 @@ Result<std::vector<std::string>> detail::SchemaRows::of(Client& client, std::str
 struct detail::ClientAccess {
   static const std::shared_ptr<ClientImpl>& impl_of(Client& client) { return client.impl_; }
 };
+
+std::shared_ptr<client::IssuerRights> client::IssuerRights::of(Client& client) {
+  const auto& impl = detail::ClientAccess::impl_of(client);
+  return impl ? impl->issuer_rights() : std::make_shared<IssuerRights>();
+}
 
 Result<model::Functions> model::functions_of(Client& client) {
   return decode<Functions>(ask(detail::ClientAccess::impl_of(client), client::Ask::functions, "\1", CallOptions()));

@@ -227,6 +227,19 @@ std::chrono::milliseconds detail::request_memory_of(DB& db) {
   return DbAccess::impl_of(db)->options().request_memory;
 }
 
+Error detail::for_end_user(DB& db, const Error& error) {
+  return db::without_details(error, DbAccess::impl_of(db)->options().log_sink);
+}
+
+void detail::require_utf8_from_end_users(DB& db) {
+  DbAccess::impl_of(db)->require_utf8_from_end_users();
+}
+
+std::shared_ptr<client::IssuerRights> client::IssuerRights::of(DB& db) {
+  const detail::DbImpl* const impl = detail::DbAccess::impl_of(db);
+  return impl != nullptr ? impl->issuer_rights() : std::make_shared<IssuerRights>();
+}
+
 Result<Subscription> DB::subscribe(Subscribe what, FeedHandler handler) {
   return impl_ ? impl_->subscribe(std::move(what), std::move(handler)) : fail(moved_from());
 }

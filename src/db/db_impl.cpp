@@ -46,6 +46,8 @@
 namespace flotilla::detail {
 namespace {
 
+thread_local std::uint64_t commands_passed = 0;
+
 std::uint64_t random_bits() {
   std::random_device device;
   return (std::uint64_t{device()} << 32) | device();
@@ -271,6 +273,7 @@ std::optional<Error> DbImpl::refuse() const {
 void DbImpl::command(std::string_view name, std::span<const std::string_view> args, member::Done done,
                      const CallOptions& call, std::uint64_t until) {
   if (auto refused = refuse()) return done(fail(std::move(*refused)));
+  ++commands_passed;
   if (!call.caller.name().empty()) return command_for(call, name, args, std::move(done), until);
   if (!follows_0_1_.load(std::memory_order_relaxed)) return member_->command(name, args, std::move(done), call, until);
   done.log_sink = &options().log_sink;
@@ -284,6 +287,14 @@ void DbImpl::command(std::string_view name, std::span<const std::string_view> ar
 /// Every member checks the rights again when it applies the command, because the token may be revoked before that.
 void DbImpl::command_for(const CallOptions& call, std::string_view name, std::span<const std::string_view> args,
                          member::Done done, std::uint64_t until) {
+  const bool is_for_end_user = is_end_user(call.caller);
+  if (is_for_end_user) {
+    done.log_sink = &options().log_sink;
+    done = member::Done(Completion([done = std::move(done)](Result<Bytes> result) mutable {
+      if (!result) result = fail(db::without_details(result.error(), *done.log_sink));
+      done(std::move(result));
+    }));
+  }
   const auto caller = member_->read().and_then(
       [&](const ReadTxn& txn) { return Callers::admit(call.caller, txn, declarations_, name, args); });
   // A right would not help to call a command that does not exist.
@@ -292,6 +303,8 @@ void DbImpl::command_for(const CallOptions& call, std::string_view name, std::sp
                      fmt::format("no command {} is registered; nothing was sent", in_quotes(name)),
                      detail::Cause::unregistered));
   if (!caller) return done(fail(caller.error()));
+  if (auto valid = is_for_end_user ? utf8_arguments_.check(name, args) : Result<void>(); !valid)
+    return done(fail(valid.error()));
   CallOptions own = call;
   own.request_id = Callers::own_request_id(call.caller, call.request_id);
   member_->command(name, args, std::move(done), own, until, *caller);
@@ -503,7 +516,7 @@ void DbImpl::finish_calls(const Error& why) {
   if (!port_) return;
   if (handler_jobs_) {  // first, because a handler may have further commands to run
     handler_jobs_->refuse_jobs();
-    const auto end = std::chrono::steady_clock::now() + 1s;
+    const auto end = std::chrono::steady_clock::now() + options().shutdown_grace;
     while (handler_jobs_->runs_jobs() && std::chrono::steady_clock::now() < end) std::this_thread::sleep_for(1ms);
   }
   member_->refuse_commands(why);
@@ -536,6 +549,10 @@ void DbImpl::release_forked() {
   abandon(std::move(port_));
   static_cast<void>(new std::optional<StreamMux>(std::move(streams_)));
   streams_.reset();
+}
+
+std::uint64_t commands_of_this_thread() {
+  return commands_passed;
 }
 
 }  // namespace flotilla::detail

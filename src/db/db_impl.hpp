@@ -13,10 +13,12 @@
 #include <string_view>
 
 #include "base/fork.hpp"
+#include "client/issuer_rights.hpp"
 #include "db/open/preload.hpp"
 #include "db/queries/queries.hpp"
 #include "db/threads/job_queue.hpp"
 #include "db/threads/thread_executor.hpp"
+#include "db/tokens/end_users.hpp"
 #include "flotilla/db.hpp"
 #include "member/member.hpp"
 #include "net/port/port.hpp"
@@ -87,6 +89,8 @@ class DbImpl {
   StreamMux& streams() { return *streams_; }
   const Options& options() const { return member_->options(); }
   const Declarations& declarations() const { return declarations_; }
+  const std::shared_ptr<client::IssuerRights>& issuer_rights() const { return issuer_rights_; }
+  void require_utf8_from_end_users() { utf8_arguments_.require(commands_); }
   std::uint64_t schema_revision() const { return member_->schema_revision(); }
   db::Queries& queries() { return *queries_; }
   db::LiveQueries& live_queries() { return *live_queries_; }
@@ -143,6 +147,9 @@ class DbImpl {
   DB pinned_{std::shared_ptr<DbImpl>(std::shared_ptr<void>(), this)};  ///< points to this object without owning it
   const std::vector<CommandInfo> commands_;
   const Declarations declarations_;
+  const std::shared_ptr<client::IssuerRights> issuer_rights_ =
+      std::make_shared<client::IssuerRights>(declarations_.issuers);
+  db::Utf8Arguments utf8_arguments_;
   const std::unique_ptr<files::FileSystem> files_;
   std::unique_ptr<member::Member> member_;
   std::unique_ptr<db::Preload> preload_;

@@ -27,8 +27,8 @@ void run_handler(DB& db, bool is_visitor, std::function<void()> work, Completion
        .fail = [done = std::move(done)](const Error& why) { done(fail(why)); }});
 }
 
-void log_handler_error(DB& db, std::string_view line) {
-  log_line(DbAccess::impl_of(db)->options().log_sink, LogLevel::error, "{}", line);
+void log_handler_error(DB& db, std::string_view line, LogLevel level) {
+  log_line(DbAccess::impl_of(db)->options().log_sink, level, "{}", line);
 }
 
 }  // namespace flotilla::detail

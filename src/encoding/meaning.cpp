@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/unicode.hpp"
 #include "flotilla/encoding.hpp"
 
 namespace flotilla::encoding {
@@ -144,10 +145,11 @@ class MeaningComparison {
   MeaningChange& change_;
 };
 
-/// Implements each_number(). Its functions return false where the value is not of the type.
+/// Implements each_number() and has_only_utf8(). Its functions return false where the value is not of the type.
 struct NumberWalk {
   ValueReader in;
   const std::function<void(const TypeTree&, std::int64_t)>& visit;
+  std::function<void(const TypeTree&, std::string_view)> visit_text = [](const TypeTree&, std::string_view) {};
 
   bool value(const TypeTree& type, const detail::TypesAround* around) {
     if (in.nothing()) return true;
@@ -160,7 +162,7 @@ struct NumberWalk {
     if (std::uint64_t number = 0; in.natural(number)) return visit(type, INT64_MAX), true;
     if (double number = 0; in.number(number)) return true;
     if (bool flag = false; in.boolean(flag)) return true;
-    if (std::string_view text; in.text(text)) return true;
+    if (std::string_view text; in.text(text)) return visit_text(type, text), true;
     const detail::TypesAround here{type, around};
     std::size_t size = 0;
     if (!(in.list(size) || in.map(size)) || !parts(type, size, type.has_fields() ? &here : around)) return false;
@@ -192,6 +194,15 @@ MeaningChange compare_meanings(const TypeTree& before, const TypeTree& now, std:
 void each_number(const TypeTree& type, std::string_view value,
                  const std::function<void(const TypeTree&, std::int64_t)>& visit) {
   NumberWalk{ValueReader(value), visit}.value(type, nullptr);
+}
+
+bool has_only_utf8(const TypeTree& type, std::string_view value) {
+  bool holds = true;
+  const auto check = [&holds](const TypeTree& part, std::string_view text) {
+    holds = holds && (part.is_blob || detail::is_utf8(text));
+  };
+  NumberWalk{ValueReader(value), [](const TypeTree&, std::int64_t) {}, check}.value(type, nullptr);
+  return holds;
 }
 
 std::string without_notes(std::string_view meaning) {

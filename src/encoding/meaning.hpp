@@ -40,6 +40,9 @@ MeaningChange compare_meanings(const detail::TypeTree& before, const detail::Typ
 void each_number(const detail::TypeTree& type, std::string_view value,
                  const std::function<void(const detail::TypeTree&, std::int64_t)>& visit);
 
+/// Whether each string of an encoded value is UTF-8, unless it is a model::Blob. It stops as each_number() does.
+bool has_only_utf8(const detail::TypeTree& type, std::string_view value);
+
 /// Returns the text of a type without its notes.
 std::string without_notes(std::string_view meaning);
 

@@ -26,16 +26,21 @@ class PageCursors {
         static_cast<std::uint32_t>(detail::hash_of_name(index, detail::hash_of_name(table)) >> 32));
   }
 
+  /// Whether these bytes are the cursor of any listing.
+  static bool is_cursor(std::string_view bytes) {
+    return bytes.substr(0, bytes.size() - std::min(bytes.size(), hash_bytes)).ends_with(magic);
+  }
+  /// Whether these bytes were a cursor until something replaced its invalid UTF-8, as URLSearchParams does.
+  static bool was_converted_to_text(std::string_view bytes) {
+    return bytes.find("\uFFFDpg\uFFFD") != std::string_view::npos;
+  }
   Bytes cursor_of(std::string_view key) const {
     Bytes cursor(key);
     return is_backward_ || shift(cursor, -1) ? cursor + suffix_ : Bytes(key);
   }
   /// Returns the key of a cursor. A plain key is returned as it is. Returns nullopt for the cursor of another listing.
   std::optional<Bytes> key_of(std::string_view cursor) const {
-    if (!cursor.ends_with(suffix_)) {
-      const bool has_magic = cursor.substr(0, cursor.size() - std::min(cursor.size(), hash_bytes)).ends_with(magic);
-      return has_magic ? std::nullopt : std::optional(Bytes(cursor));
-    }
+    if (!cursor.ends_with(suffix_)) return is_cursor(cursor) ? std::nullopt : std::optional(Bytes(cursor));
     Bytes key(cursor.substr(0, cursor.size() - suffix_.size()));
     if (!is_backward_) shift(key, 1);
     return key;

@@ -47,6 +47,7 @@ constexpr unsigned type_depth_max = 128;
 bool is_well_formed(const TypeTree& type) {
   const auto is_one_of = [&](auto... kinds) { return ((type.kind == kinds) || ...); };
   const std::size_t bits = type.count();
+  if (type.is_nullable) return type.kind == "tuple" && type.parts.size() == 1;
   if (is_one_of("i", "u")) return type.parts.empty() && (bits == 8 || bits == 16 || bits == 32 || bits == 64);
   if (is_one_of("f")) return type.parts.empty() && (bits == 32 || bits == 64);
   if (is_one_of("bool", "text", "bytes", "outer")) return type.parts.empty();
@@ -92,6 +93,8 @@ void take_note(std::string_view& word, TypeTree& type) {
     if (std::int64_t number = 0; integer_of(item.substr(0, sign), number)) type.names[number] = item.substr(sign + 1);
     type.is_multi = type.is_multi || item == "multi";
     type.is_uuid = type.is_uuid || item == "uuid";
+    type.is_blob = type.is_blob || item == "blob";
+    type.is_nullable = type.is_nullable || item == "nullable";
     if (unsigned scale = 0;
         item.starts_with("scale=") && integer_of(item.substr(sign + 1), scale) && scale <= decimal_scale_max)
       type.scale = scale;

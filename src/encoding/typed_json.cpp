@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "encoding/text.hpp"
+#include "encoding/web_text.hpp"
 #include "flotilla/call_json.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/keys.hpp"
@@ -31,13 +32,17 @@ const TypeTree& any_type() {
 class JsonWriter {
  public:
   explicit JsonWriter(ValueReader& in, detail::JsonStyle style = {})
-      : in_(in), is_readable_(style == detail::JsonStyle::readable) {}
+      : in_(in),
+        is_readable_(style != detail::JsonStyle::stored),
+        is_web_(style == detail::JsonStyle::web),
+        is_route_(is_web_ || style == detail::JsonStyle::route) {}
 
   bool add(const TypeTree& type, const Around* around, std::string& out) {
     const std::string_view kind = type.kind;
     const auto is = [&](auto... kinds) { return kind == "any" || ((kind == kinds) || ...); };
     if (is("optional") && in_.nothing()) return out += "null", true;
     if (kind == "optional") return add(type.parts[0], around, out);
+    if (is_route_ && type.is_nullable) return add_nullable({type, around}, out);
     if (is_readable_ || type.scale || type.is_uuid) {
       if (const Scalar scalar(type); needs_string(scalar)) return scalar.write(in_, out += '"') && (out += '"', true);
     }
@@ -46,7 +51,7 @@ class JsonWriter {
       around = detail::target_of(type, around);
       return around != nullptr && add(around->type, around->next, out);
     }
-    if (std::string_view text; is("text") && in_.text(text)) return out += json(text), true;
+    if (std::string_view text; is("text") && in_.text(text)) return add_text(type, text, out), true;
     if (bool value = false; is("bool") && in_.boolean(value)) return out += value ? "true" : "false", true;
     if (std::uint64_t value = 0; is("i", "u", "f") && in_.natural(value)) return out += std::to_string(value), true;
     if (std::int64_t value = 0; is("i", "f") && in_.integer(value)) return out += std::to_string(value), true;
@@ -72,12 +77,29 @@ class JsonWriter {
   bool needs_string(const Scalar& scalar) const {
     using Kind = Scalar::Kind;
     const Kind kind = scalar.kind();
-    if (kind != Kind::integer && kind != Kind::floating)
-      return kind != Kind::none && kind != Kind::text && kind != Kind::boolean;
     constexpr double rounded_by_javascript = 0x1p53;
     double number = 0;
+    if (is_web_ && kind == Kind::enumeration && ValueReader(in_).number(number) &&
+        std::abs(number) < rounded_by_javascript)
+      return scalar.type().names.contains(static_cast<std::int64_t>(number));
+    if (kind != Kind::integer && kind != Kind::floating)
+      return kind != Kind::none && kind != Kind::text && kind != Kind::boolean;
     return ValueReader(in_).number(number) &&
            (kind == Kind::integer ? std::abs(number) >= rounded_by_javascript : !std::isfinite(number));
+  }
+
+  void add_text(const TypeTree& type, std::string_view text, std::string& out) const {
+    if (is_route_ && type.is_blob) return void(out += json(base64(text)));
+    out += is_web_ && !is_utf8(text) ? json(opaque_text(text)) : json(text);
+  }
+
+  bool add_nullable(const Around& here, std::string& out) {
+    std::size_t size = 0;
+    return in_.list(size) && size == 1 && add(here.type.parts[0], &here, out) && (in_.leave(), true);
+  }
+  /// Whether the field is left out if it is empty, because `null` has another meaning.
+  bool may_be_absent(const TypeTree& field) const {
+    return is_route_ && field.kind == "optional" && field.parts[0].is_nullable;
   }
 
   static void add_floating(const TypeTree& type, double value, std::string& out) {
@@ -151,12 +173,13 @@ class JsonWriter {
       if (at < type.parts.size()) {
         is_present[at] = true;
         name = type.parts[at].field;
+        if (!is_tuple && may_be_absent(type.parts[at]) && in_.nothing()) continue;
       }
       if (!begin_field(name.empty() ? std::to_string(at) : std::string(name)) || !add(part_of(type, at), &here, out))
         return false;
     }
     for (std::size_t at = 0; at < type.parts.size(); ++at) {
-      if (is_present[at]) continue;
+      if (is_present[at] || (!is_tuple && may_be_absent(type.parts[at]))) continue;
       if (type.parts[at].kind != "optional" || !begin_field(type.parts[at].field)) return false;
       out += "null";
     }
@@ -166,6 +189,8 @@ class JsonWriter {
 
   ValueReader& in_;
   const bool is_readable_;
+  const bool is_web_;
+  const bool is_route_;
 };
 
 bool skip_any(ValueReader& in) {

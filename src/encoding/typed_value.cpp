@@ -11,8 +11,10 @@
 #include <fmt/format.h>
 
 #include "encoding/known_fields.hpp"
+#include "encoding/page_cursors.hpp"
 #include "encoding/text.hpp"
 #include "encoding/value.hpp"
+#include "encoding/web_text.hpp"
 
 namespace flotilla::encoding {
 namespace {
@@ -52,6 +54,14 @@ class JsonEncoder {
  private:
   using Kind = Scalar::Kind;
 
+  bool is_web() const { return source_.style == detail::JsonStyle::web; }
+  bool is_route() const { return is_web() || source_.style == detail::JsonStyle::route; }
+  /// Whether the type tells `null` from an absent field.
+  bool keeps_null(const TypeTree& type) const { return is_route() && Scalar(type).type().is_nullable; }
+  Result<void> read(const Scalar& scalar, std::string_view text) {
+    return is_route() ? read_for_route(scalar, text, source_.style, *out_) : scalar.read(text, *out_);
+  }
+
   bool mismatch(std::string problem) {
     problem_ = std::move(problem);
     return false;
@@ -71,8 +81,9 @@ class JsonEncoder {
   bool add(const TypeTree& declared, const TypesAround* around, JsonView value) {
     if (source_.read_spelling && source_.read_spelling({declared, around, depth_}, value, *out_)) return true;
     const Scalar scalar(declared);
+    if (keeps_null(declared)) return add_nullable({scalar.type(), around}, value);
     if (scalar.is_optional() && value.is_null()) return out_->nothing(), true;
-    if (scalar.kind() != Kind::none && !(scalar.kind() == Kind::uuid && value.is_array()))
+    if (scalar.kind() != Kind::none && !(scalar.kind() == Kind::uuid && value.is_array() && !is_web()))
       return add_scalar(scalar, value);
     const TypeTree& type = scalar.type();
     if (type.kind == "outer") {  // a recursive type refers to a structure that encloses it
@@ -97,13 +108,30 @@ class JsonEncoder {
     return fits;
   }
 
+  bool add_nullable(const TypesAround& here, JsonView value) {
+    if (depth_ >= ValueReader::depth_max) return mismatch(fmt::format("is nested more than {} levels deep", depth_));
+    out_->list(1);
+    ++depth_;
+    const bool fits = add(here.type.parts[0], &here, value);
+    --depth_;
+    return fits;
+  }
+
+  /// Whoever reads a route's answer expects a string, so its clients may not store other bytes in one. A cursor becomes the text
+  /// that page() also takes.
+  bool add_bytes(const Scalar& scalar, const Bytes& bytes) {
+    if (!is_route() || is_utf8(bytes) || scalar.type().is_blob) return out_->text(bytes), true;
+    return PageCursors::is_cursor(bytes) ? (out_->text(opaque_text(bytes)), true) : mismatch("must be text in UTF-8");
+  }
+
   bool add_scalar(const Scalar& scalar, JsonView value) {
     const Kind kind = scalar.kind();
     if (value.is_string()) return add_string(scalar, value.string());
     if (kind == Kind::boolean && value.is_boolean()) return succeeded(scalar.read(value.raw(), *out_));
     if (value.is_number() && scalar.bits() > 0 && kind != Kind::uuid) return add_number(scalar, value.raw());
+    if (is_web()) return mismatch(scalar.expectation());
     const std::optional<Bytes> bytes = value.bytes();
-    if (kind == Kind::text && bytes) return out_->text(*bytes), true;
+    if (kind == Kind::text && bytes) return add_bytes(scalar, *bytes);
     if (kind == Kind::text && value.is_object() && value[0].raw() == R"("base64")")
       return mismatch("is no valid base64");
     const auto number = scalar.is_floating() ? detail::non_finite_of_bytes(bytes.value_or("")) : std::nullopt;
@@ -116,10 +144,14 @@ class JsonEncoder {
     const bool is_coerced = kind == Kind::boolean || (kind == Kind::integer && scalar.bits() < 64) ||
                             (kind == Kind::floating && text.find_first_of("0123456789") != text.npos);
     if (kind == Kind::enumeration && scalar.bits() == 64 && integer_of_text(text)) return add_number(scalar, text);
-    return is_coerced ? mismatch(scalar.expectation()) : succeeded(scalar.read(text, *out_));
+    return is_coerced ? mismatch(scalar.expectation()) : succeeded(read(scalar, text));
   }
 
   bool add_number(const Scalar& scalar, std::string_view digits) {
+    if (is_web() && scalar.type().is_wrapped_number())  // JavaScript would mean milliseconds, whatever the type's unit
+      return mismatch(scalar.expectation() + ", in a string. A number would not say its unit");
+    if (is_web() && (scalar.kind() == Kind::decimal || scalar.kind() == Kind::enumeration))
+      return succeeded(read(scalar, digits));
     const std::optional<Int128> number = integer_of_text(digits);
     if (scalar.kind() == Kind::decimal) {
       // A whole number is ambiguous. If the field used to be a plain integer, old clients and exports mean its smallest units.
@@ -187,7 +219,7 @@ class JsonEncoder {
           (scalar.kind() == Kind::integer || scalar.kind() == Kind::enumeration) && integer_of_text(name);
       Bytes key;
       const auto write = [&] {
-        return is_number ? add(scalar.type(), around, JsonView(name)) : succeeded(scalar.read(name, *out_));
+        return is_number ? add(scalar.type(), around, JsonView(name)) : succeeded(read(scalar, name));
       };
       if (!capture(key, write)) return mismatch(fmt::format("has the key {}, which {}", shown_name(name), problem_));
       if (source_.has_text_keys && is_number) {
@@ -225,6 +257,7 @@ class JsonEncoder {
   bool add_fields(const TypesAround& here, JsonView value, const JsonView::Fields& fields) {
     const TypeTree& type = here.type;
     if (value.is_object() && type.kind != "tuple") return add_object(here, fields);
+    if (is_web() && type.kind != "tuple") return mismatch("must be an object; " + field_names(type));
     std::size_t needed = type.parts.size();
     while (needed > 0 && type.parts[needed - 1].kind == "optional") --needed;
     const std::size_t size = value.size();
@@ -257,7 +290,7 @@ class JsonEncoder {
     for (std::size_t at = 0; at < parts.size(); ++at) {
       const bool is_needed = parts[at].kind != "optional";
       if (is_needed && !values[at]) return mismatch(fmt::format("lacks the field {}", shown_name(parts[at].field)));
-      if (is_needed || !values[at].value_or(JsonView()).is_null()) count = at + 1;
+      if (is_needed || (values[at] && (!values[at]->is_null() || keeps_null(parts[at])))) count = at + 1;
     }
     if (here.type.kind == "named") {
       out_->map(fields.size());
@@ -268,7 +301,11 @@ class JsonEncoder {
     }
     out_->list(count);
     for (std::size_t at = 0; at < count; ++at) {
-      if (!add_field(parts[at], &here, values[at].value_or(JsonView()))) return false;
+      if (!values[at] && keeps_null(parts[at])) {
+        out_->nothing();
+      } else if (!add_field(parts[at], &here, values[at].value_or(JsonView()))) {
+        return false;
+      }
     }
     return true;
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "datadir/data_dir.hpp"
+#include "flotilla/detail/cause.hpp"
 #include "member/routes.hpp"
 
 namespace flotilla::member {
@@ -85,7 +86,8 @@ void Assembly::stop(const Error& why) {
   reporting_.stop();
   // Every caller gets an answer, even if the outcome of its call is unknown.
   for (Done& done : calls_.take_all()) {
-    done(fail(Errc::outcome_unknown, why.message() + "; the command had been sent, and may still take effect", why));
+    done(fail(Errc::outcome_unknown, why.message() + "; the command had been sent, and may still take effect",
+              detail::CauseSet(why) | detail::Cause::quotes_data));
   }
 }
 

@@ -31,6 +31,9 @@ constexpr model::Query<std::size_t(std::string)> count_notes{"count_notes"};
 constexpr model::Query<model::Page<std::int64_t, Note>(Bytes)> my_notes{"my_notes"};
 constexpr model::Query<std::string()> greeting{"greeting"};
 
+const model::Issuer web{"web", model::Rights{.commands = {"write_note"}, .queries = {"my_notes", "greeting"}}};
+const model::Issuer staff{"staff", model::Rights{.commands = {"write_note"}, .queries = {"*"}}};
+
 Commands program() {
   Commands commands;
   commands.add(notes);
@@ -40,6 +43,7 @@ Commands program() {
     return notes(txn).by(by_author, txn.caller()).page(100, next);
   });
   commands.add(model::tokens);
+  commands.add(web, staff);
   commands.add(write_note, [](WriteTxn& txn, std::int64_t id, const std::string& text) -> Result<void> {
     const auto old = notes(txn).get(id);
     if (old && old->author != txn.caller()) return fail(Errc::command_failed, "this note is not yours");
@@ -81,7 +85,6 @@ TEST_CASE("queries and tokens work as their guides say") {
   const auto first = client.query(my_notes, "").value();
   CHECK(client.query(my_notes, first.next).value().rows.size() == 1);
 
-  const model::Issuer web{"web", model::Rights{.commands = {"write_note"}, .queries = {"my_notes", "greeting"}}};
   const model::SignIn sign_in = model::issue_sign_in(db, web, "1042", std::chrono::hours(1)).value();
 
   Client user = Client::open({.addresses = {address}, .token = sign_in.token}).value();

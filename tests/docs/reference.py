@@ -37,7 +37,7 @@ OPTION_GROUPS = {
     "Calls and reads": """command_timeout request_memory entry_bytes_max pending_calls_max readers_max query_threads
         confirm_answers apply_interval batch_entries_max batch_bytes_max""",
     "Connections": """connections_max connections_per_address_max unclassified_max classify_timeout service_threads
-        answer_probes_while_opening hold_early_connections""",
+        answer_probes_while_opening hold_early_connections shutdown_grace""",
     "Memory": """pending_bytes_max client_memory_bytes_max log_cache_bytes feed_bytes_max write_buffer_bytes
         journal_memory_bytes_max preload""",
     "Disk space": "map_size state_bytes_max disk_reserve_bytes trailing_entries log_bytes_max segment_bytes",

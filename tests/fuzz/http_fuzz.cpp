@@ -79,13 +79,13 @@ void header(std::string_view text) {
   const std::string host = field("Host");
   const std::string name = host.substr(0, host.find(':'));
   const bool is_address = name.starts_with('[') || name.find_first_not_of("0123456789.") == std::string::npos;
-  check(is_address || iequals(name, "localhost") || iequals(name, "db.example"));
+  check(admission.as == As::preflight || is_address || iequals(name, "localhost") || iequals(name, "db.example"));
   const std::string origin = field("Origin");
   check(is_listed || origin.empty() || iequals(origin.substr(origin.find("://")), "://" + host));
   check(is_listed || field("Sec-Fetch-Site") != "cross-site" || field("Sec-Fetch-Dest") == "document");
   if (admission.as == As::preflight) return check(is_listed && request.method() == http::beast::verb::options);
   const std::string authorization = field("Authorization");
-  const std::string proof = authorization.substr(authorization.find(' ') + 1);
+  const std::string proof = authorization.substr(authorization.find_first_not_of(' ', authorization.find(' ')));
   const std::string token = admission.as == As::holder ? admission.named_token : options.token;
   check(proof == token || (!is_listed && encoding::base64_decode(proof).value().ends_with(':' + token)));
 }

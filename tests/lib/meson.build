@@ -9,6 +9,9 @@ test('http', executable('test_http', 'http/http_test.cpp', 'http/http_api_test.c
   env: {'FLOTILLA_PROGRAM': flotilla_program.full_path()}, depends: flotilla_program, suite: 'unit', timeout: 120)
 test('socket', executable('test_socket', 'http/socket_calls_test.cpp', 'http/patches_test.cpp', include_directories: lib_include,
   dependencies: [flotilla_dep, boost_dep, test_dep]), suite: 'unit', timeout: 120)
+test('end_users', executable('test_end_users', 'http/end_user_errors_test.cpp', 'http/end_user_rights_test.cpp',
+  'http/web_json_test.cpp', 'http/web_traffic_test.cpp', cpp_args: sqlite_dep.found() ? '-DWITH_SQL' : [],
+  dependencies: [flotilla_dep, base_dep, test_dep]), suite: 'unit', timeout: 120)
 test('long_reads', executable('test_long_reads', 'http/long_reads_test.cpp', dependencies: [flotilla_dep, db_dep, test_dep]),
   suite: 'unit', timeout: 120)
 test('function_json', executable('test_function_json', 'http/function_json_test.cpp', http_api,

@@ -299,8 +299,10 @@ TEST_CASE_FIXTURE(SignInScratch, "sign-ins: one works neither before its issue n
 
 TEST_CASE_FIXTURE(SignInScratch, "sign-ins: one timer removes them in pieces, even after it was cancelled") {
   const std::string oldest = issue("ann", 2h);
-  for (int count = 0; count < 100; ++count) issue("ann", 1h);
-  CHECK_FALSE(scratch.get("flotilla:tokens", oldest));
+  const std::string shortest = issue("ann", 30min);
+  for (int count = 0; count < 99; ++count) issue("ann", 1h);
+  CHECK(scratch.get("flotilla:tokens", oldest));
+  CHECK_FALSE(scratch.get("flotilla:tokens", shortest));
   for (int user = 0; user < 200; ++user) issue(std::to_string(user), 1h);
   CHECK(scratch.writes().size() == 2);
   CHECK(rows() == 2 + 2 * 300);

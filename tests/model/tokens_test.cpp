@@ -500,7 +500,7 @@ TEST_CASE("a rotation refuses no call through a member that has not yet applied 
 TEST_CASE("an expired token reads nothing, even while log time stands still") {
   Commands commands = with_tokens();
   commands.add("rotate_without_timer", [](WriteTxn& txn, const Args& args) {
-    auto rotated = state::change_tokens_1_2(txn, args);
+    auto rotated = state::change_tokens_1_2(txn, args, state::Eviction::oldest);
     txn.cancel(txn.timers().at(0).id);
     return rotated;
   });

@@ -142,6 +142,7 @@ def checks(seeds):
         Check("cli_host", program, times=2, script="tests/cli/host_test.py"),
         Check("cli_time_ahead", "tests/cli/fatal_commands", times=2, script="tests/cli/time_ahead_test.py"),
         Check("http", "tests/lib/test_http", times=2),
+        Check("end_users", "tests/lib/test_end_users", times=2),
         Check("redis", "tests/redis/test_redis", times=2),
         Check("long_reads", "tests/lib/test_long_reads", times=2),
         Check("cli_waiting", "tests/cli/fatal_commands", times=2, script="tests/cli/waiting_test.py"),

@@ -37,6 +37,8 @@ enum class Cause : std::uint8_t {
   missing_right,       ///< a named token lacks a permission
   another_branch,      ///< a consumer's position belongs to a history that the database has left
   skipped_entry,       ///< the command did not run, because it has crashed or hung the members
+  quotes_data,         ///< the message may have keys, values or the text of an exception, which no end user may see
+  withheld,            ///< the error is meant for an end user, and the member's log has its details
 };
 
 inline CauseSet operator|(CauseSet some, CauseSet others) {

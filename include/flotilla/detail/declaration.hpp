@@ -166,6 +166,7 @@ struct Declarations {
   std::map<std::string, std::shared_ptr<const QueryDeclaration>, std::less<>> queries;
   /// The standard commands, unless the program has replaced them. A token may call them on the tables that it may write.
   std::set<std::string, std::less<>> table_commands;
+  std::map<std::string, Bytes, std::less<>> issuers;  ///< the encoded model::Rights of each
   bool has_tokens = false;
   bool has_consumers = false;
   std::string wrong;  ///< describes the first invalid registration; empty if there is none

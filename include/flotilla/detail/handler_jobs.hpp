@@ -16,6 +16,6 @@ void limit_handlers(DB& db, unsigned threads_max, unsigned waiting_max);
 void run_handler(DB& db, bool is_visitor, std::function<void()> work, CompletionOf<void> done, Abandoned abandoned);
 
 /// Gives a line to Options::log_sink.
-void log_handler_error(DB& db, std::string_view line);
+void log_handler_error(DB& db, std::string_view line, LogLevel level = LogLevel::error);
 
 }  // namespace flotilla::detail

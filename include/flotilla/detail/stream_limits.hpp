@@ -44,6 +44,10 @@ void limit_client_memory(StreamMux& port, std::size_t bytes_max);
 /// See Options::hold_early_connections. Thread: any.
 bool holds_early_connections(const StreamMux& port);
 
+/// Makes the service that has claimed this byte the port's HTTP server. It then also gets requests with any other method, and silent
+/// connections unless there is a default service. Thread: any.
+void mark_http_service(StreamMux& port, Tag first_byte);
+
 // Call these functions on the thread that serves the stream.
 
 /// A stranger is a client that has not authenticated yet. The port expels strangers when it runs out of connections

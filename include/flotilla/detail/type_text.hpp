@@ -121,6 +121,8 @@ void add_type(TypeWriter& out) {
     out.word("date"), add_types(out, type_list<StoredAs<T>>);
   } else if constexpr (IsConverted<T>) {
     if constexpr (HasOwnText<T>) out.note_next(Conversion<T>::flotilla_note());
+    if constexpr (requires { Conversion<T>::flotilla_route_note(); })
+      out.note_next(Conversion<T>::flotilla_route_note());
     add_type<StoredAs<T>, Outer...>(out);
   } else if constexpr (IsVariant<T>) {
     out.word("variant"), add_alternatives(out, Alternatives<T>());

@@ -23,6 +23,8 @@ struct TypeTree {
   bool is_multi = false;                           ///< a map or a set may have a key several times
   bool is_uuid = false;                            ///< the array is a model::Uuid
   std::optional<unsigned> scale = {};              ///< the integer is a model::Decimal with this many places
+  bool is_blob = false;                            ///< the text is a model::Blob
+  bool is_nullable = false;                        ///< the tuple is a model::Nullable
 
   /// Returns nullopt if the text is malformed.
   static std::optional<TypeTree> parse(std::string_view text);
@@ -56,8 +58,9 @@ inline const TypesAround* target_of(const TypeTree& outer, const TypesAround* ar
   return around;
 }
 
-/// `readable` has names, ISO 8601 and other texts where `stored` has numbers (docs/values.md).
-enum class JsonStyle : std::uint8_t { stored, readable };
+/// `readable` has names, ISO 8601 and other texts where `stored` has numbers (docs/values.md). `route` adds the forms of
+/// model::Blob and model::Nullable. `web` also leaves out the spellings that are meant for operators (Routes::uses_web_json).
+enum class JsonStyle : std::uint8_t { stored, readable, route, web };
 
 /// Returns an encoded value as JSON with the names of its fields; nullopt if it is not of this type.
 std::optional<std::string> json_of_value(const TypeTree& type, std::string_view value,

@@ -18,6 +18,7 @@
 #include <string_view>
 
 #include "flotilla/detail/member_names.hpp"
+#include "flotilla/detail/type_text.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/selection.hpp"
@@ -36,6 +37,12 @@ struct ErrorParts {
 };
 /// Returns parts of the message; nullopt if it is not a typed error.
 std::optional<ErrorParts> parts_of_error(const Error& error);
+
+/// A message has only the stored values of the fields. Their names and meanings are registered when the program starts, because a
+/// repeated request returns its error without running the command.
+bool register_error_type(std::string_view name, const std::string& meaning);
+template <class E>
+inline const bool is_error_type_registered = register_error_type(E::error_name, meaning_text<E>());
 
 constexpr bool is_error_name(std::string_view name) {
   return !name.empty() && name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_.") == std::string_view::npos;
@@ -56,6 +63,8 @@ namespace flotilla::model {
 template <class E>
 [[nodiscard]] tl::unexpected<Error> reject(const E& why) {
   detail::check_error_type<E>();
+  if constexpr (detail::IsStructure<E> && detail::is_value<E>())
+    static_cast<void>(&detail::is_error_type_registered<E>);
   std::string sentence;
   if constexpr (requires {
                   { why.message() } -> std::convertible_to<std::string>;
@@ -67,7 +76,7 @@ template <class E>
 /// Throws that error, so it also works in a nested function, and in a lambda that returns a plain value.
 template <class E>
 [[noreturn]] void raise(const E& why) {
-  throw detail::Rejected(Errc::command_failed, model::reject(why).value().message());
+  throw detail::Rejected::without_data(Errc::command_failed, model::reject(why).value().message());
 }
 
 /// Returns the fields of an error of this type; nullopt for any other error.
@@ -81,7 +90,7 @@ std::optional<E> error_as(const Error& error) {
 }
 
 /// Tables throw the following errors as this exception, before they have changed anything. A command need not catch it.
-/// Their keys are written for people, such as `(1, "alice")`.
+/// Their keys are written for people, such as `(1, "alice")`. End users get them with empty keys.
 using Rejected = detail::Rejected;
 
 /// at(), update() or value() has found no row.

@@ -1,6 +1,7 @@
 // A sign-in is a short-lived token for an end user, whom your program has verified. docs/tokens.md teaches them.
 //
 //   const model::Issuer web{"web", model::Rights{.commands = {"bid"}, .queries = {"board"}}};
+//   commands.add(web);
 //   const model::SignIn alice = model::issue_sign_in(db, web, "1042", std::chrono::hours(1)).value();
 //   // In calls with alice.token, txn.caller() is "web:1042", and model::user_of(txn, "web") is "1042".
 //
@@ -20,11 +21,17 @@ namespace flotilla::model {
 /// A named token may issue and end its own sign-ins if Rights::commands has exactly this name. No pattern grants it.
 inline constexpr const char* sign_in_right = "flotilla:sign_in";
 
-/// The named token whose permissions a sign-in has, except those to administer and to issue sign-ins.
+/// The named token whose permissions a sign-in has, except those to administer and to issue sign-ins. All users of an
+/// issuer have the same permissions, so each role needs its own. Pass it to Commands::add(), which also adds model::tokens. A
+/// member then gives this name no other permissions.
 struct Issuer {
   std::string name;
-  /// If this is set, issue_sign_in() includes declare_issuer(). Otherwise the token must exist.
+  /// issue_sign_in() stores these, or else those that were passed to Commands::add(). Without either, the token must exist.
   std::optional<Rights> rights = {};
+
+  // For the library:
+  const Issuer& flotilla_declaration() const { return *this; }
+  void add_to(Commands& commands) const;
 };
 
 struct SignIn {
@@ -34,13 +41,14 @@ struct SignIn {
 };
 
 /// Creates the issuer as a token that has no text, or updates its permissions, also for existing sign-ins. All members may call this at
-/// once. It needs full access or the permission `administer`. Errors: invalid_argument, also if create_token() has taken the name;
-/// unknown_command, if a voter lacks sign-ins; those of command_until_known().
+/// once. It needs full access or the permission `administer`. Errors: invalid_argument, also if create_token() has taken the name or
+/// Commands::add() got other permissions; unknown_command, if a voter lacks sign-ins; those of command_until_known().
 [[nodiscard]] Result<void> declare_issuer(DB& db, const Issuer& issuer);
 [[nodiscard]] Result<void> declare_issuer(Client& client, const Issuer& issuer);
 
 /// `user` is 1 to 255 bytes of UTF-8 without control characters, and `lifetime` is at most 366 days. If the user already has 100
-/// sign-ins, the oldest one ends. Errors: not_found, if there is no such issuer; and as above.
+/// sign-ins, the one that expires first ends. Errors: not_found, if there is no such issuer; invalid_argument, if this DB or
+/// Client has used other permissions for the issuer before; and as above.
 [[nodiscard]] Result<SignIn> issue_sign_in(DB& db, const Issuer& issuer, std::string_view user,
                                            std::chrono::milliseconds lifetime);
 [[nodiscard]] Result<SignIn> issue_sign_in(Client& client, const Issuer& issuer, std::string_view user,

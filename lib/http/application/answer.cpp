@@ -4,9 +4,13 @@
 
 #include <fmt/format.h>
 
+#include "encoding/error_text.hpp"
+#include "encoding/error_types.hpp"
+#include "flotilla/detail/end_users.hpp"
 #include "flotilla/detail/handler_jobs.hpp"
 #include "flotilla/model/errors.hpp"
 #include "flotilla/model/sign_ins.hpp"
+#include "http/application/cross_origin.hpp"
 #include "http/application/visit.hpp"
 #include "http/exchange/presence.hpp"
 #include "http/request/admission.hpp"
@@ -27,14 +31,6 @@ Errc code_of_status(unsigned status) {
   if (status == 404) return Errc::not_found;
   if (status == 503) return Errc::overloaded;
   return status < 500 ? Errc::invalid_argument : Errc::outcome_unknown;
-}
-
-/// Returns the value for Access-Control-Allow-Origin, or nullptr if the request's origin is not allowed.
-const std::string* allowed_origin(const Visit& visit) {
-  for (const std::string& origin : visit.application.settings().origins) {
-    if (origin == "*" || visit.request[beast::field::origin] == origin) return &origin;
-  }
-  return listed_origin(visit.request, visit.options);
 }
 
 model::Permission permission_of(const Application::Endpoint& endpoint) {
@@ -66,14 +62,9 @@ Reply reply_of_response(const Visit& visit, web::Response response) {
   Reply reply = make_reply(beast::status::ok, response.content_type, std::move(response.body));
   reply.result(response.status);
   if (response.status == 401) reply.set(beast::field::www_authenticate, "Bearer");
-  if (const std::string* const origin = allowed_origin(visit)) {
-    reply.set(beast::field::access_control_allow_origin, *origin);
-    reply.set(beast::field::access_control_expose_headers, "*");
-  }
-  for (const auto& [name, value] : response.headers) {
-    check_response_header(name, value);
-    reply.erase(name);
-  }
+  for (const auto& [name, value] : response.headers) check_response_header(name, value);
+  share_with_origin(visit, response, reply);
+  for (const auto& [name, value] : response.headers) reply.erase(name);
   for (const auto& [name, value] : response.headers) reply.insert(name, value);
   if (!visit.application.settings().origins.empty() || !visit.options.origins.empty())
     reply.insert(beast::field::vary, "Origin");
@@ -91,11 +82,35 @@ void log_exception(DB& db, std::string_view thrower) {
   }
 }
 
+/// Visitors and sign-ins get no keys, values or exceptions. Handlers get complete errors, so the filter applies only here.
+RouteFailure for_client(const Visit& visit, RouteFailure failure) {
+  if (visit.is_visitor() || detail::is_end_user(visit.caller))
+    failure.error = detail::for_end_user(visit.db, failure.error);
+  return failure;
+}
+
+/// With the web's JSON, `error` is only the sentence for people, and the fields have no stored form.
+std::string body_of_error(const Visit& visit, const Error& error) {
+  if (!visit.application.settings().uses_web_json) return make_reply(error).body();
+  const std::optional<detail::ErrorParts> parts = detail::parts_of_error(error);
+  std::string_view sentence = error.message();
+  std::string typed;
+  if (parts) {
+    sentence.remove_prefix(std::min(parts->name.size() + 1 + parts->json.size() + 2, sentence.size()));
+    if (sentence.empty()) sentence = parts->name;
+    const std::optional<std::string> fields = encoding::named_fields_of(error, detail::JsonStyle::web);
+    typed = fmt::format(R"(,"name":{},"{}":{})", json(parts->name), fields ? "fields" : "data",
+                        fields ? std::string_view(*fields) : parts->json);
+  }
+  return fmt::format("{{\"error\":{}{}}}\n", json_text(encoding::without_cut_character(sentence)), typed);
+}
+
 /// The statuses 503 and 507 promise the client that nothing has happened. If the handler may already have written
 /// something, this function replaces them with 504.
 RouteFailure with_outcome(const Visit& visit, RouteFailure failure) {
   if (!visit.may_have_written || (failure.status != 503 && failure.status != 507)) return failure;
-  return {504, "an earlier command of this request may have taken effect, but then: " + failure.error.message()};
+  return {504, "an earlier command of this request may have taken effect, but then: " +
+                   for_client(visit, std::move(failure)).error.message()};
 }
 
 /// Runs on a thread for handlers.
@@ -109,8 +124,14 @@ Reply reply_of_handler(Visit& visit) {
       const Result<ReadTxn> allowed = read_as(visit.db, visit.caller, permission_of(*visit.endpoint));
       if (!allowed) web::refuse(allowed.error());
     }
+    const JsonStyleScope style(visit.application);
+    visit.token_check.exclude_earlier_commands();
     web::Request request(visit);
-    return reply_of_response(visit, visit.endpoint->handler.run(request));
+    web::Response response = visit.endpoint->handler.run(request);
+    if (visit.must_check_token_at_end) {
+      if (const auto valid = visit.token_check.check_here(visit.db, visit.caller); !valid) web::refuse(valid.error());
+    }
+    return reply_of_response(visit, std::move(response));
   } catch (const RouteFailure& failure) {
     return refused(failure);
   } catch (const model::Rejected& rejected) {
@@ -118,8 +139,9 @@ Reply reply_of_handler(Visit& visit) {
   } catch (const tl::bad_expected_access<Error>& missing) {
     return refused(RouteFailure(missing.error()));
   } catch (...) {
-    log_exception(visit.db, "the route " + visit.endpoint->name());
-    return refused({500, "the application has failed, and the log of the member says why"});
+    const std::string id = detail::new_error_id();
+    log_exception(visit.db, fmt::format("error {}: the route {}", id, visit.endpoint->name()));
+    return refused({500, "the application has failed. The member's log has the details under the id " + id});
   }
 }
 
@@ -201,7 +223,7 @@ asio::awaitable<std::optional<Reply>> find_caller(Visit& visit, Authenticator& a
 
 Reply preflight_of(const Visit& visit) {
   Reply reply = reply_of_response(visit, {204});
-  set_preflight_headers(reply);
+  set_preflight_headers(visit.request, reply);
   // All methods are allowed here, even those that the path lacks. Otherwise the browser would block the request, and
   // the page could not read the error that explains its mistake.
   reply.set(beast::field::access_control_allow_methods, "GET, HEAD, POST, PUT, PATCH, DELETE");
@@ -216,12 +238,14 @@ RouteFailure::RouteFailure(unsigned its_status, std::string message)
     : error(code_of_status(its_status), std::move(message)), status(its_status) {}
 
 Reply refusal_of_visit(const Visit& visit, const RouteFailure& failure) {
+  const Error error = for_client(visit, failure).error;
   const web::Response usual =
-      web::Response{failure.status, make_reply(failure.error).body(), "application/json"}.with_header(
-          "Flotilla-Error", std::string(to_string(failure.error.errc())));
+      web::Response{failure.status, body_of_error(visit, error), "application/json"}.with_header(
+          "Flotilla-Error", std::string(to_string(error.errc())));
   try {
+    const JsonStyleScope style(visit.application);
     if (const auto& on_error = visit.application.settings().on_error)
-      return reply_of_response(visit, on_error(failure.error, usual));
+      return reply_of_response(visit, on_error(error, usual));
   } catch (...) {
     log_exception(visit.db, "Routes::on_error");
   }
@@ -230,9 +254,10 @@ Reply refusal_of_visit(const Visit& visit, const RouteFailure& failure) {
 
 asio::awaitable<std::optional<Reply>> admit_visit(Visit& visit, std::string_view target, Authenticator& authenticator) {
   const bool is_listed = allowed_origin(visit) != nullptr;
-  if (const auto objection = objection_to_open(visit.request, is_listed, visit.options))
+  visit.objection = objection_to_open(visit.request, is_listed || is_embedded_by_allowed_page(visit), visit.options);
+  if (visit.objection)
     co_return refusal_of_visit(visit,
-                               RouteFailure(static_cast<unsigned>(objection->status), std::string(objection->why)));
+                               RouteFailure(static_cast<unsigned>(visit.objection->status), visit.objection->why));
   if (is_listed && visit.request.method() == beast::verb::options) co_return std::nullopt;
   if (!find_endpoint(visit, target)) co_return refusal_of_visit(visit, RouteFailure(400, "the path is malformed"));
   if (visit.endpoint == nullptr) co_return refusal_of_path(visit);

@@ -1,1 +1,2 @@
-http_sources += files('answer.cpp', 'application.cpp', 'pattern.cpp', 'request.cpp')
+http_sources += files('answer.cpp', 'application.cpp', 'cross_origin.cpp', 'pattern.cpp', 'request.cpp',
+  'token_check.cpp', 'values.cpp')

@@ -3,34 +3,14 @@
 
 #include <fmt/format.h>
 
-#include "encoding/known_fields.hpp"
 #include "flotilla/detail/abandoned_calls.hpp"
 #include "flotilla/detail/cause.hpp"
+#include "flotilla/detail/end_users.hpp"
 #include "http/application/visit.hpp"
 #include "http/request/input.hpp"
 
 namespace flotilla::web {
 namespace {
-
-Bytes accepted(Result<Bytes> value) {
-  if (!value) refuse(value.error());
-  return std::move(*value);
-}
-
-Bytes encoded_text(const detail::TypeTree& type, std::string_view name, std::string_view text) {
-  const auto subject = [name] { return fmt::format("the parameter `{}`", name); };
-  if (!http::is_utf8(text)) refuse(400, subject() + " must be UTF-8");
-  const encoding::Scalar scalar(type);
-  if (scalar.kind() == encoding::Scalar::Kind::none)
-    return accepted(encoding::encode_word(type, text, {.subject = subject(), .needs_names = true}));
-  ValueWriter out;
-  if (const Result<void> read = scalar.read(text, out); !read) {
-    const char* const hint =
-        text.find(' ') != std::string_view::npos ? ". In a URL, `+` is a space: write it as %2B" : "";
-    refuse(400, subject() + ' ' + read.error().message() + hint);
-  }
-  return out.take();
-}
 
 /// A visitor has an empty caller, which the database treats as the application itself. So this check is the only thing
 /// that limits what a visitor may call.
@@ -102,14 +82,24 @@ Result<Bytes> Calls::run_command(std::string_view name, const std::vector<Bytes>
   if (!has_all_rights_) {
     if (auto allowed = check_visitor(visit_, {model::Permission::Kind::command, name}); !allowed)
       return fail(allowed.error());
-    options.caller = visit_.caller;
+    options.caller = detail::through_application(visit_.caller);
   }
+  // As the client, the command checks the token itself. This only records whether an earlier one has ended it.
+  http::TokenCheck& token = visit_.token_check;
+  const Result<void> valid =
+      has_all_rights_ ? token.check_with_leader(visit_.db, visit_.caller) : token.check_here(visit_.db, visit_.caller);
+  if (!valid && has_all_rights_) return fail(valid.error());
   Result<std::string> id = request_id_of(visit_, name);
   if (!id) return fail(id.error());
   options.request_id = std::move(*id);
   Result<Bytes> result = visit_.db.command(name, args, std::move(options)).get();
   const Outcome outcome = result ? Outcome::succeeded : result.error().outcome();
-  if (outcome == Outcome::succeeded || outcome == Outcome::unknown) visit_.may_have_written = true;
+  if (outcome == Outcome::succeeded || outcome == Outcome::unknown) {
+    visit_.may_have_written = true;
+    static_cast<void>(token.check_here(visit_.db, visit_.caller));  // notices if this command has ended the token
+  } else {
+    token.exclude_earlier_commands();
+  }
   return result;
 }
 
@@ -119,7 +109,7 @@ Result<model::Answer<>> Calls::run_query(std::string_view name, const std::vecto
   if (!has_all_rights_) {
     if (auto allowed = check_visitor(visit_, {model::Permission::Kind::query, name}); !allowed)
       return fail(allowed.error());
-    options.caller = visit_.caller;
+    options.caller = detail::through_application(visit_.caller);
     // Only a GET or HEAD may choose its consistency. Otherwise, a client could make the application base a write on
     // stale data, such as an old password.
     if (visit_.exchange->reads()) wanted = http::consistency_of(visit_.exchange->target);
@@ -131,44 +121,22 @@ Result<model::Answer<>> Calls::run_query(std::string_view name, const std::vecto
       wanted->consistency == Consistency::linearizable
           ? detail::query_confirmed(visit_.db, name, args, options.caller, visit_.abandoned)
           : detail::run_query(visit_.db, name, args, options, visit_.abandoned);
+  if (has_all_rights_) {
+    if (auto valid = visit_.token_check.check_here(visit_.db, visit_.caller); !valid) return fail(valid.error());
+  }
   if (answer) visit_.index = answer->index;
   return answer;
 }
 
 DB& ApplicationCalls::db() const {
-  return visit().db;
-}
-
-Bytes Request::encoded_part(const detail::TypeTree& type, std::string_view name) const {
-  const std::optional<std::size_t> position = visit().endpoint->pattern.position_of(name);
-  if (!position) throw std::invalid_argument(fmt::format("its path has no {{{}}}", name));
-  return encoded_text(type, name, visit().parts[*position]);
-}
-
-Bytes Request::encoded_parameter(const detail::TypeTree& type, std::string_view name) const {
-  const http::Target& target = visit().exchange->target;
-  if (target.repeated.contains(name)) refuse(400, fmt::format("the parameter `{}` is given more than once", name));
-  if (const auto text = target.value(name)) return encoded_text(type, name, *text);
-  if (type.kind != "optional") refuse(400, fmt::format("the parameter `{}` is missing", name));
-  return encode_value(std::optional<bool>());
-}
-
-Bytes Request::encoded_body(const detail::TypeTree& type, std::optional<std::string_view> field) const {
-  const Result<encoding::JsonView> parsed = encoding::JsonView::parse(raw_body());
-  if (!parsed) refuse(400, "the body must be JSON: " + parsed.error().message());
-  const auto encode = [&](const detail::TypeTree& whole) {
-    const encoding::ValueSource source{.subject = "body", .needs_names = true};
-    return accepted(visit().application.settings().ignores_unknown_fields
-                        ? encoding::encode_known_fields(whole, *parsed, source)
-                        : encoding::encode_json(whole, *parsed, source));
-  };
-  if (!field) return encode(type);
-  detail::TypeTree object{.kind = "struct", .parts = {type}};
-  object.parts[0].field = *field;
-  const Bytes fields = encode(object);
-  ValueReader in(fields);
-  std::size_t count = 0;
-  return in.list(count) && count == 1 ? Bytes(in.rest()) : encode_value(std::optional<bool>());
+  http::Visit& current = visit();
+  // A member without a leader can still serve local reads. If it finds one meanwhile, the token is checked at the end.
+  if (current.exchange->reads() && !current.db.leader()) {
+    current.must_check_token_at_end = true;
+  } else if (const Result<void> valid = current.token_check.check_with_leader(current.db, current.caller); !valid) {
+    refuse(valid.error());
+  }
+  return current.db;
 }
 
 std::string_view Request::raw_body() const {
@@ -177,6 +145,10 @@ std::string_view Request::raw_body() const {
 
 std::string Request::header(std::string_view name) const {
   return visit().exchange->header(name);
+}
+
+const std::string& Request::client_address() const {
+  return visit().client_address;
 }
 
 std::string_view Request::caller() const {
@@ -192,10 +164,3 @@ const std::string& Request::token() const {
 }
 
 }  // namespace flotilla::web
-
-std::string flotilla::detail::route_json(const TypeTree& type, const Bytes& value,
-                                         std::optional<std::string_view> field) {
-  std::optional<std::string> text = json_of_value(type, value, JsonStyle::readable);
-  if (!text) throw std::invalid_argument("its response is nested too deeply for JSON");
-  return field ? fmt::format("{{{}:{}}}", http::json(*field), *text) : std::move(*text);
-}

@@ -11,8 +11,10 @@
 #include <vector>
 
 #include "http/application/application.hpp"
+#include "http/application/token_check.hpp"
 #include "http/exchange/authenticator.hpp"
 #include "http/exchange/exchange.hpp"
+#include "http/request/admission.hpp"
 
 namespace flotilla::http {
 
@@ -31,6 +33,7 @@ struct Visit {
   const Application& application;
   const HttpOptions& options;
   const Request& request;
+  std::string client_address;
 
   // admit_visit() sets these from the request's header:
   std::vector<std::string> parts = {};              ///< the decoded segments of the path
@@ -38,6 +41,7 @@ struct Visit {
   model::Caller caller = {};
   std::string token = {};
   std::string user = {};
+  std::optional<Objection> objection = {};
 
   // What the handler needs, and what it has done:
   const Exchange* exchange = nullptr;
@@ -45,11 +49,25 @@ struct Visit {
   std::optional<Result<Index>> barrier = {};   ///< all queries of the request share one read barrier
   std::map<std::string, unsigned> calls = {};  ///< how often the handler has run each command
   Index index = {};                            ///< the newest entry that a query has seen
+  TokenCheck token_check = {};
+  bool must_check_token_at_end = false;
   bool has_queried = false;
   bool may_have_written = false;
 
   /// A visitor is a client that is not authenticated.
   bool is_visitor() const { return token.empty(); }
+};
+
+/// Gives web::json() the style of these routes on this thread, until the object is destroyed.
+class JsonStyleScope {
+ public:
+  explicit JsonStyleScope(const Application& application);
+  JsonStyleScope(const JsonStyleScope&) = delete;
+  JsonStyleScope& operator=(const JsonStyleScope&) = delete;
+  ~JsonStyleScope();
+
+ private:
+  detail::JsonStyle outer_;
 };
 
 /// Finds the route and the caller from the header. Returns the refusal, if there is one.

@@ -8,7 +8,9 @@
 #include <fmt/format.h>
 
 #include "encoding/error_text.hpp"
+#include "encoding/error_types.hpp"
 #include "flotilla/detail/cause.hpp"
+#include "flotilla/detail/end_users.hpp"
 #include "flotilla/detail/long_jobs.hpp"
 #include "flotilla/model/errors.hpp"
 #include "http/request/admission.hpp"
@@ -60,7 +62,9 @@ beast::status status_of(const Error& error) {
 
 static std::string error_fields(const Error& error) {
   const auto parts = detail::parts_of_error(error);
-  const std::string typed = parts ? fmt::format(R"(,"name":{},"data":{})", json(parts->name), parts->json) : "";
+  std::string typed = parts ? fmt::format(R"(,"name":{},"data":{})", json(parts->name), parts->json) : "";
+  if (const auto fields = encoding::named_fields_of(error, detail::JsonStyle::readable))
+    typed += R"(,"fields":)" + *fields;
   return fmt::format(R"("error":{}{})", json(encoding::without_cut_character(error.message())), typed);
 }
 
@@ -85,8 +89,9 @@ std::string failure_event(const Error& error) {
 
 Result<ReadTxn> read_as(DB& db, const model::Caller& caller, const model::Permission& wanted) {
   Result<ReadTxn> txn = db.read();
-  if (!txn) return txn;
-  if (const Result<void> allowed = caller.check(*txn, wanted); !allowed) return fail(allowed.error());
+  if (!txn) return fail(detail::for_caller(db, caller, txn.error()));
+  if (const Result<void> allowed = caller.check(*txn, wanted); !allowed)
+    return fail(detail::for_caller(db, caller, allowed.error()));
   return txn;
 }
 
@@ -104,7 +109,10 @@ Result<void> Exchange::check_right() const {
 }
 
 Reply read_reply(const Exchange& exchange, Result<ReadTxn>& txn, ReplyOf reply_of) {
-  Reply reply = txn ? reply_of(exchange, *txn) : make_reply(txn.error());
+  Reply reply =
+      txn ? reply_of(exchange, *txn) : make_reply(detail::for_caller(exchange.db, exchange.caller, txn.error()));
+  if (txn && txn->error() && detail::is_end_user(exchange.caller))
+    reply = make_reply(detail::for_end_user(exchange.db, *txn->error()));
   txn = fail(Errc::closed, "");
   return reply;
 }
@@ -182,6 +190,10 @@ std::string Exchange::head_of(Reply& reply) const {
   on_answer(reply.result_int());
   address_reply(request, options, reply);
   if (!keep_alive || request.version() < 11) reply.set(beast::field::connection, keep_alive ? "keep-alive" : "close");
+  if (reply.count(beast::field::upgrade) > 0) {  // RFC 9110, 7.8
+    const std::string others(reply[beast::field::connection]);
+    reply.set(beast::field::connection, others.empty() ? "upgrade" : "upgrade, " + others);
+  }
   std::string head =
       fmt::format("{}{} {}\r\n", answer_begin.substr(probed_bytes), reply.result_int(), std::string(reply.reason()));
   for (const auto& field : reply) {
@@ -224,7 +236,7 @@ asio::awaitable<void> Exchange::send(beast::status status, std::string_view type
 }
 
 asio::awaitable<void> Exchange::send(const Error& error) {
-  Reply reply = make_reply(error);
+  Reply reply = make_reply(detail::for_caller(db, caller, error));
   // On other paths, 404 would say that the key does not exist.
   if (error == Errc::unknown_command && !reads()) {
     if (target.first == "commands") {
@@ -347,7 +359,7 @@ asio::awaitable<void> read_and_send(Exchange& exchange, ReplyOf reply_of, std::s
   if (must_confirm && !detail::is_confirmed(exchange.db, seen)) {
     exchange.unsent.set(reply.body().capacity());
     const Result<void> confirmed = co_await async_confirmed(exchange.db, seen);
-    if (!confirmed) reply = make_reply(confirmed.error());
+    if (!confirmed) reply = make_reply(detail::for_caller(exchange.db, exchange.caller, confirmed.error()));
   }
   co_await exchange.send(std::move(reply));
 }

@@ -5,6 +5,8 @@
 
 #include <arpa/inet.h>
 
+#include <fmt/format.h>
+
 #include "common/access.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "http/request/origins.hpp"
@@ -51,6 +53,23 @@ bool is_known(std::string_view host, const std::vector<std::string>& hosts) {
                      [&](const std::string& known) { return is_same_word(name_in(known), host); });
 }
 
+/// Whether the text is a host with an optional port (RFC 9110, 7.2).
+bool is_well_formed_host(std::string_view host) {
+  if (const std::size_t port = host.rfind(':'); port != std::string_view::npos && !host.ends_with(']')) {
+    if (host.find_first_not_of("0123456789", port + 1) != std::string_view::npos) return false;
+    host = host.substr(0, port);
+  }
+  if (host.starts_with('[') && host.ends_with(']')) return is_ipv6(host.substr(1, host.size() - 2));
+  return host.find_first_not_of("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~%!$&'()*+,;=") ==
+         std::string_view::npos;
+}
+
+/// Quotes a header for a message.
+std::string shown_header(std::string_view value) {
+  constexpr std::size_t shown_max = 100;
+  return json_text(value.substr(0, shown_max));
+}
+
 bool is_from_other_site(const beast::request_header<>& request, std::string_view host) {
   const std::string_view origin = field_of(request, beast::field::origin);
   const std::size_t scheme = origin.find("://");
@@ -63,7 +82,22 @@ bool is_from_other_site(const beast::request_header<>& request, std::string_view
   return (site == "cross-site" || site == "same-site") && !follows_link;
 }
 
+Objection other_site_objection(const beast::request_header<>& request) {
+  const std::string_view origin = field_of(request, beast::field::origin);
+  const std::string_view page = origin.empty() ? referring_origin(request) : origin;
+  return {beast::status::forbidden,
+          "web pages on another host or port must not use this member, unless their origin is in HttpOptions::origins "
+          "or --http-origins, or for your own routes in Routes::origins. " +
+              (page.empty() ? "This request names no origin" : "This request comes from " + shown_header(page)),
+          true};
+}
+
 constexpr std::string_view bearer = "Bearer ";
+
+/// Returns what follows the scheme, and the spaces after that (RFC 9110, 11.4).
+std::string_view after_scheme(std::string_view authorization, std::string_view scheme) {
+  return authorization.substr(std::min(authorization.find_first_not_of(' ', scheme.size()), authorization.size()));
+}
 
 bool is_bearer(std::string_view authorization) {
   return is_same_word(authorization.substr(0, bearer.size()), bearer);
@@ -72,9 +106,9 @@ bool is_bearer(std::string_view authorization) {
 /// Returns an empty string if there is none.
 std::string token_in(std::string_view authorization) {
   constexpr std::string_view basic = "Basic ";
-  if (is_bearer(authorization)) return std::string(authorization.substr(bearer.size()));
+  if (is_bearer(authorization)) return std::string(after_scheme(authorization, bearer));
   if (!is_same_word(authorization.substr(0, basic.size()), basic)) return {};
-  const auto user = encoding::base64_decode(authorization.substr(basic.size()));
+  const auto user = encoding::base64_decode(after_scheme(authorization, basic));
   const std::size_t colon = user ? user->find(':') : std::string::npos;
   return colon == std::string::npos ? std::string() : user->substr(colon + 1);
 }
@@ -92,29 +126,37 @@ std::optional<Objection> objection_to(const beast::request_header<>& request, bo
     return Objection{beast::status::bad_request, "a request has one header `Host`, and at most one `Origin`"};
   }
   if (const auto objection = is_open ? std::nullopt : host_objection(request, options)) return objection;
-  if (!is_listed && is_from_other_site(request, host)) {
-    return Objection{beast::status::forbidden,
-                     "web pages on another host or port must not use this member, unless their origin is in "
-                     "HttpOptions::origins or --http-origins"};
-  }
+  if (!is_well_formed_host(host)) return Objection{beast::status::bad_request, "the header `Host` is malformed"};
+  if (!is_listed && is_from_other_site(request, host)) return other_site_objection(request);
+  constexpr std::size_t socket_key_bytes = 16;  // RFC 6455, 4.2.1
+  if (request.count(beast::field::sec_websocket_key) > 0 &&
+      encoding::base64_decode(field_of(request, beast::field::sec_websocket_key)).value_or("").size() !=
+          socket_key_bytes)
+    return Objection{beast::status::bad_request, "the header `Sec-WebSocket-Key` must be 16 bytes in base64"};
   return std::nullopt;
 }
 
 }  // namespace
 
 std::optional<Objection> host_objection(const beast::request_header<>& request, const HttpOptions& options) {
-  if (is_known(field_of(request, beast::field::host), options.hosts)) return std::nullopt;
+  const std::string_view host = field_of(request, beast::field::host);
+  if (is_known(host, options.hosts)) return std::nullopt;
   return Objection{beast::status::misdirected_request,
-                   "this member is not known under the name in `Host`; add that name, without a port, to "
-                   "HttpOptions::hosts or --http-hosts"};
+                   fmt::format("this member is not known under the name in `Host`; add that name, without a port, to "
+                               "HttpOptions::hosts or --http-hosts. This request is for {}",
+                               shown_header(host)),
+                   true};
 }
 
 Admission admit(const beast::request_header<>& request, bool is_open, const Address& remote, const HttpOptions& options,
                 bool has_routes) {
   using As = Admission::As;
   const bool is_listed = listed_origin(request, options) != nullptr;
-  if (const auto objection = objection_to(request, is_open, is_listed, options)) return {.objection = objection};
-  if (is_listed && request.method() == beast::verb::options) return {As::preflight};
+  // A page cannot read why its preflight was refused. So that passes with any host, and the request itself gets the cause.
+  const bool is_preflight = is_listed && request.method() == beast::verb::options;
+  if (const auto objection = objection_to(request, is_open || is_preflight, is_listed, options))
+    return {.objection = objection};
+  if (is_preflight) return {As::preflight};
   if (is_open) return {As::stranger};
 
   const Objection lacks_token{beast::status::unauthorized, "send the header `Authorization: Bearer TOKEN`"};
@@ -148,7 +190,7 @@ std::optional<Objection> objection_to_open(const beast::request_header<>& reques
 std::string_view explicit_token(const beast::request_header<>& request) {
   const std::string_view authorization = field_of(request, beast::field::authorization);
   for (const std::string_view scheme : {bearer, std::string_view("Token ")}) {
-    if (is_same_word(authorization.substr(0, scheme.size()), scheme)) return authorization.substr(scheme.size());
+    if (is_same_word(authorization.substr(0, scheme.size()), scheme)) return after_scheme(authorization, scheme);
   }
   return {};
 }

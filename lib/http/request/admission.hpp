@@ -16,7 +16,8 @@ namespace beast = boost::beast::http;
 
 struct Objection {
   beast::status status;
-  std::string_view why;
+  std::string why;
+  bool lacks_setting = false;  ///< a host or an origin is not listed. A browser hides that answer, so it is logged too
 };
 
 struct Admission {

@@ -53,17 +53,27 @@ const std::string* listed_origin(const beast::request_header<>& request, const H
   return found == options.origins.end() ? nullptr : &*found;
 }
 
+std::string_view referring_origin(const beast::request_header<>& request) {
+  const auto referer = request[beast::field::referer];
+  const std::string_view page(referer.data(), referer.size());
+  const std::size_t slashes = page.find("://");
+  return slashes == std::string_view::npos ? std::string_view() : page.substr(0, page.find('/', slashes + 3));
+}
+
 void set_cors_headers(const std::string& origin, beast::response_header<>& reply) {
   reply.set(beast::field::access_control_allow_origin, origin);
   reply.set(beast::field::access_control_expose_headers, "ETag, Flotilla-Error, Flotilla-Index");
   reply.set(beast::field::vary, "Origin");
 }
 
-void set_preflight_headers(beast::response_header<>& reply) {
+void set_preflight_headers(const beast::request_header<>& request, beast::response_header<>& reply) {
   reply.set(beast::field::access_control_allow_methods, "GET, HEAD, POST, PUT, DELETE");
-  // The `*` admits the headers that libraries add, but does not stand for Authorization.
-  reply.set(beast::field::access_control_allow_headers,
-            "Authorization, Content-Type, Idempotency-Key, Last-Event-ID, *");
+  // The `*` admits the headers that libraries add. It does not stand for Authorization, and for no header at all if the request
+  // has credentials.
+  std::string allowed = "Authorization, Content-Type, Idempotency-Key, Last-Event-ID, *";
+  if (const auto wanted = request[beast::field::access_control_request_headers]; !wanted.empty())
+    allowed.append(", ").append(wanted.data(), wanted.size());
+  reply.set(beast::field::access_control_allow_headers, allowed);
   reply.set(beast::field::access_control_max_age, "600");
 }
 

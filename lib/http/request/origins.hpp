@@ -22,6 +22,9 @@ const std::string* listed_origin(const beast::request_header<>& request, const H
 /// Lets a page of this origin read the reply.
 void set_cors_headers(const std::string& origin, beast::response_header<>& reply);
 /// Adds the headers that answer a browser's preflight request (OPTIONS), which say what requests it may send.
-void set_preflight_headers(beast::response_header<>& reply);
+void set_preflight_headers(const beast::request_header<>& request, beast::response_header<>& reply);
+
+/// Returns the origin in the header `Referer`, or an empty text. A browser sends no `Origin` when it loads an image.
+std::string_view referring_origin(const beast::request_header<>& request);
 
 }  // namespace flotilla::http

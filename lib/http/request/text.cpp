@@ -66,7 +66,11 @@ std::optional<Target> parse_target(std::string_view target) {
     auto name = percent_decode(pair.substr(0, equals));
     auto value = percent_decode(pair.substr(std::min(equals + 1, pair.size())));
     if (!name || !value) return std::nullopt;
-    if (parsed.has(*name)) parsed.repeated.insert(*name);
+    if (const auto earlier = parsed.query.find(*name); earlier != parsed.query.end()) {
+      std::vector<std::string>& values = parsed.repeated[*name];
+      if (values.empty()) values.push_back(earlier->second);
+      values.push_back(*value);
+    }
     parsed.query.insert_or_assign(std::move(*name), std::move(*value));
   }
   return parsed;

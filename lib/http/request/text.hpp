@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "encoding/text.hpp"
 #include "flotilla/detail/unicode.hpp"
@@ -31,7 +31,8 @@ struct Target {
   std::string rest;    ///< "a key"; all that follows the third slash
   bool has_rest = false;
   std::map<std::string, std::string, std::less<>> query;
-  std::set<std::string, std::less<>> repeated;  ///< the names of which `query` has only the last value
+  /// All values of the names that are given more than once. `query` has only the last one.
+  std::map<std::string, std::vector<std::string>, std::less<>> repeated;
 
   bool has(std::string_view name) const { return query.find(name) != query.end(); }
   /// For parameters without a value, such as ?watch. Generated clients write ?watch=true or ?watch=false.

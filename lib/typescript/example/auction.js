@@ -21,7 +21,7 @@ try {
   await client.call('bid', { lot, amount: 100 });
 } catch (error) {
   if (!(error instanceof Rejected && error.name === 'too_low')) throw error;
-  console.log(`100 is too low: bid more than ${error.data[0]}`);
+  console.log(`100 is too low: bid more than ${error.fields.price}`);
 }
 await client.call('bid', { lot, amount: price + 1n });
 console.log(`the board shows ${(await shown).price}`);

@@ -597,7 +597,8 @@ void ClientSession::relay(const Request& request, Decoder& in) {
 }
 
 void ClientSession::answer(const Request& request, const Result<std::string>& result) {
-  client::send_answer(*frames_, request.id, result);
+  result ? client::send_answer(*frames_, request.id, result)
+         : client::send_answer(*frames_, request.id, shown_to(request.call.caller, result, db_.options().log_sink));
   --outstanding_;
   release();
 }

@@ -49,6 +49,7 @@ constexpr DurationLimit durations[] = {
     {"checkpoint_interval", &Options::checkpoint_interval, 0ms},
     {"sync_interval", &Options::sync_interval, 1ms},
     {"classify_timeout", &Options::classify_timeout, 1ms},
+    {"shutdown_grace", &Options::shutdown_grace, 0ms, 1h},
     {"journal_interval", &Options::journal_interval, 1ms, 1h},
     {"journal_backup_interval", &Options::journal_backup_interval, 1s},
     {"check_interval", &Options::check_interval, 0ms},

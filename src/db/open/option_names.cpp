@@ -131,6 +131,7 @@ constexpr std::pair<std::string_view, Result<void> (*)(Options&, const OptionTex
     {"priority", set_field<&Options::priority>},
     {"replace_dead_voter_after_ms", set_field<&Options::replace_dead_voter_after>},
     {"answer_probes_while_opening", set_field<&Options::answer_probes_while_opening>},
+    {"shutdown_grace_ms", set_field<&Options::shutdown_grace>},
     {"hold_early_connections", set_field<&Options::hold_early_connections>},
     {"journal_dir", set_field<&Options::journal_dir>},
     {"journal_interval_ms", set_field<&Options::journal_interval>},

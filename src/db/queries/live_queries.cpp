@@ -147,6 +147,12 @@ Result<detail::LiveQuery> LiveQueries::add(client::WantedQuery wanted, detail::A
     if (auto admitted = db_.queries().admit(*txn, wanted.name, wanted.options.caller); !admitted)
       return fail(admitted.error());
   }
+  if (detail::is_end_user(wanted.options.caller)) {
+    // This comes after the check for a repeated result, because each filtered error has a new id.
+    handler = [this, handler = std::move(handler)](const Result<Queries::Answer>& answer) {
+      answer ? handler(answer) : handler(fail(without_details(answer.error(), db_.options().log_sink)));
+    };
+  }
   auto feed = subscribe_to_feed();
   if (!feed) return fail(feed.error());
   const auto subscriber = std::make_shared<Subscriber>(shared_from_this(), std::move(wanted), std::move(handler));

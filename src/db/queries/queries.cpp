@@ -10,6 +10,7 @@
 #include "db/db_impl.hpp"
 #include "db/queries/built_in_queries.hpp"
 #include "db/tokens/callers.hpp"
+#include "flotilla/detail/cause.hpp"
 #include "flotilla/detail/member_query.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "flotilla/selection.hpp"
@@ -98,8 +99,9 @@ Result<Queries::Answer> Queries::run(std::string_view name, const std::vector<By
   const auto txn =
       waits ? db_.read_after(is_linearizable(options) ? Index() : options.at_least, {.timeout = options.timeout})
             : db_.read_local();
-  if (!txn) return fail(txn.error());
-  return run_in(*txn, {name, args, options, deadline, abandoned}, nullptr);
+  return shown_to(options.caller,
+                  txn ? run_in(*txn, {name, args, options, deadline, abandoned}, nullptr) : fail(txn.error()),
+                  db_.options().log_sink);
 }
 
 Result<Queries::Answer> Queries::run_confirmed(std::string_view name, const std::vector<Bytes>& args,
@@ -108,13 +110,20 @@ Result<Queries::Answer> Queries::run_confirmed(std::string_view name, const std:
   const Clock::time_point deadline = deadline_of(options);
   DigestAt seen;
   Result<Answer> result = run_now({name, args, options, deadline, abandoned}, seen);
-  if (!follows_from_data(result)) return result;
-  return db_.await_confirmed(seen, call_until(deadline)).and_then([&] { return std::move(result); });
+  if (follows_from_data(result)) {
+    if (auto confirmed = db_.await_confirmed(seen, call_until(deadline)); !confirmed) result = fail(confirmed.error());
+  }
+  return shown_to(caller, std::move(result), db_.options().log_sink);
 }
 
 void Queries::start(client::WantedQuery wanted, detail::AnswerCompletion done, detail::Abandoned abandoned,
                     OfferPart offer_part) {
   const Clock::time_point deadline = deadline_of(wanted.options);
+  if (detail::is_end_user(wanted.options.caller)) {
+    done = [this, caller = wanted.options.caller, done = std::move(done)](Result<Answer> result) {
+      done(shown_to(caller, std::move(result), db_.options().log_sink));
+    };
+  }
   const auto call = std::make_shared<const Started>(
       Started{std::move(wanted), std::move(done), std::move(abandoned), deadline, std::move(offer_part)});
   catch_up(call->wanted.options, [this, call](const Result<void>& current) {
@@ -235,8 +244,10 @@ Result<Bytes> Queries::invoke(const ReadTxn& txn, const Call& call) const {
       result = fail(rejected.error());
     }
   });
-  if (thrown)
-    result = fail(Errc::command_failed, fmt::format("the query {} threw an exception: {}", call.name, *thrown));
+  if (thrown) {
+    result = fail(Errc::command_failed, fmt::format("the query {} threw an exception: {}", call.name, *thrown),
+                  detail::Cause::quotes_data);
+  }
   return result ? std::move(result) : fail(error_of_query(result.error()));
 }
 

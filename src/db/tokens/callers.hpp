@@ -22,6 +22,9 @@ struct Callers {
     if (!caller.token_) return {};
     return {caller.token_->name, caller.token_->id, caller.token_->secret};
   }
+  /// flotilla/detail/end_users.hpp describes these two.
+  static bool is_end_user(const Caller& caller);
+  static Caller through_application(const Caller& caller);
   /// Returns the caller's token, if it is valid. Requires: the caller has a name.
   static Result<state::StoredToken> token_of(const Caller& caller, const ReadTxn& txn);
 
@@ -37,6 +40,7 @@ struct Callers {
   /// What each Caller with a name points to.
   struct Held : Caller::Token {
     LogTime end;
+    bool is_through_application = false;
   };
 };
 

@@ -1,10 +1,16 @@
 // Issues and ends sign-ins: see flotilla/model/sign_ins.hpp.
 #include "flotilla/model/sign_ins.hpp"
 
+#include <memory>
 #include <tuple>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "base/codec.hpp"
+#include "base/declarations.hpp"
+#include "base/printable.hpp"
+#include "client/issuer_rights.hpp"
 #include "client/token_text.hpp"
 #include "db/tokens/callers.hpp"
 #include "flotilla/client.hpp"
@@ -25,14 +31,33 @@ Result<void> change_sign_ins(Database& database, const std::vector<std::string>&
   return call_for_sign_ins(database, args).map([](const Bytes&) {});
 }
 
-template <class Database>
-Result<void> declare_issuer_on(Database& database, const model::Issuer& issuer) {
-  if (!issuer.rights) return fail(Errc::invalid_argument, "set Issuer::rights to declare an issuer");
-  return change_sign_ins(database, state::declaration_args(issuer.name, *issuer.rights));
+Error other_rights(const model::Issuer& issuer, std::string_view advice) {
+  return {Errc::invalid_argument,
+          fmt::format("this program already has other permissions for the issuer {}, and all its users share them. "
+                      "Nothing was changed. Give each role an issuer of its own{}",
+                      in_quotes(issuer.name), advice)};
 }
 
 template <class Database>
-Result<model::SignIn> issue_on(Database& database, const detail::SignInCall& call) {
+Result<void> declare_issuer_on(Database& database, const model::Issuer& issuer) {
+  if (!issuer.rights) return fail(Errc::invalid_argument, "set Issuer::rights to declare an issuer");
+  const std::shared_ptr<client::IssuerRights> known = client::IssuerRights::of(database);
+  const Bytes rights = encode_value(*issuer.rights);
+  if (known->registered(issuer.name).value_or(rights) != rights) return fail(other_rights(issuer, ""));
+  return change_sign_ins(database, state::declaration_args(issuer.name, *issuer.rights)).map([&] {
+    known->replace(issuer.name, rights);
+  });
+}
+
+template <class Database>
+Result<model::SignIn> issue_on(Database& database, model::Issuer issuer, std::string_view user,
+                               std::chrono::milliseconds lifetime) {
+  const std::shared_ptr<client::IssuerRights> known = client::IssuerRights::of(database);
+  if (issuer.rights && !known->use(issuer.name, encode_value(*issuer.rights)))
+    return fail(other_rights(issuer, ", or change them for everybody with model::declare_issuer()"));
+  if (model::Rights registered; decode_value(known->registered(issuer.name).value_or(""), registered))
+    issuer.rights = std::move(registered);
+  const detail::SignInCall call = detail::SignInCall::issue(issuer, user, lifetime);
   return call_for_sign_ins(database, call.args).and_then([&](const Bytes& result) { return call.issued(result); });
 }
 
@@ -89,6 +114,11 @@ Result<model::SignIn> SignInCall::issued(std::string_view result) const {
 
 }  // namespace detail
 
+void model::Issuer::add_to(Commands& commands) const {
+  if (!detail::Declarations::of(commands).has_tokens) commands.add(tokens);
+  if (rights) add_issuer(detail::Declarations::to_change(commands), name, encode_value(*rights));
+}
+
 Result<void> model::declare_issuer(DB& db, const Issuer& issuer) {
   return declare_issuer_on(db, issuer);
 }
@@ -97,11 +127,11 @@ Result<void> model::declare_issuer(Client& client, const Issuer& issuer) {
 }
 Result<model::SignIn> model::issue_sign_in(DB& db, const Issuer& issuer, std::string_view user,
                                            std::chrono::milliseconds lifetime) {
-  return issue_on(db, detail::SignInCall::issue(issuer, user, lifetime));
+  return issue_on(db, issuer, user, lifetime);
 }
 Result<model::SignIn> model::issue_sign_in(Client& client, const Issuer& issuer, std::string_view user,
                                            std::chrono::milliseconds lifetime) {
-  return issue_on(client, detail::SignInCall::issue(issuer, user, lifetime));
+  return issue_on(client, issuer, user, lifetime);
 }
 Result<void> model::end_sign_in(DB& db, std::string_view token) {
   return end_sign_in_on(db, token);

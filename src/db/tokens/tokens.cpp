@@ -139,7 +139,13 @@ void detail::TokensDeclaration::add_to(Commands& commands) const {
   add_query(Declarations::to_change(commands), std::string(tokens_command), list);
   // A full database must still be able to revoke a token.
   commands.add_removing(std::string(tokens_command), state::change_tokens);
-  commands.add_removing(std::string(tokens_command_1_2), state::change_tokens_1_2);
+  const auto add_version = [&commands](unsigned version, state::Eviction eviction) {
+    commands.add_removing(std::string(tokens_command_1_2), version, [eviction](WriteTxn& txn, const Args& args) {
+      return state::change_tokens_1_2(txn, args, eviction);
+    });
+  };
+  add_version(1, state::Eviction::oldest);
+  add_version(2, state::Eviction::first_to_expire);
 }
 
 Result<std::string> model::create_token(DB& db, std::string_view name, const Rights& rights) {

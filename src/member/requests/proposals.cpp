@@ -192,7 +192,8 @@ void Proposals::end_all(const Error& why) {
           Error(why.code(), fmt::format("{}; the command was not sent", why.message()), why | detail::Cause::unsent));
     } else {
       end(call, Error(Errc::outcome_unknown,
-                      fmt::format("{}; the command had been sent, and may still take effect", why.message()), why));
+                      fmt::format("{}; the command had been sent, and may still take effect", why.message()),
+                      detail::CauseSet(why) | detail::Cause::quotes_data));
     }
   }
   registration_.reset();

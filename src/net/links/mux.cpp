@@ -29,11 +29,14 @@ struct Service {
   bool peeked = false;
 };
 
+bool begins_with_request_line(std::string_view bytes) {
+  const std::string_view line = bytes.substr(0, bytes.find('\r'));
+  return line.ends_with(" HTTP/1.1") || line.ends_with(" HTTP/1.0");
+}
+
 /// A browser's EventSource gives up after an error status, but tries again if the connection closes.
 bool wants_http_answer(std::string_view bytes) {
-  const std::string_view line = bytes.substr(0, bytes.find('\r'));
-  return (line.ends_with(" HTTP/1.1") || line.ends_with(" HTTP/1.0")) &&
-         bytes.find("text/event-stream") == std::string_view::npos;
+  return begins_with_request_line(bytes) && bytes.find("text/event-stream") == std::string_view::npos;
 }
 
 /// If the connection just closed, the client could not know that its write had no effect.
@@ -72,6 +75,7 @@ class Mux::Impl {
   const std::shared_ptr<Census> census = std::make_shared<Census>();
   std::array<std::shared_ptr<const Service>, 256> services;
   std::shared_ptr<const Service> default_service;
+  std::optional<Tag> http_tag;
   bool is_shutting_down = false;
   std::unique_ptr<Listener> listener;
   std::vector<std::unique_ptr<Listener>> more_listeners;
@@ -131,6 +135,7 @@ class Mux::Impl {
   bool is_member_host(const std::string& host) const {
     return std::find(member_hosts_.begin(), member_hosts_.end(), host) != member_hosts_.end();
   }
+  std::shared_ptr<const Service> http_service() const { return http_tag ? services[*http_tag] : nullptr; }
   bool make_room(const std::string& host);
   bool make_room_for_client(const std::string& host, bool has_secret);
   void classify(Waiting::iterator which, std::string_view bytes);
@@ -223,6 +228,7 @@ void Mux::Impl::classify(Waiting::iterator which, std::string_view bytes) {
   std::shared_ptr<const Service> service = services[first];
   const bool asks_for_token = first == token_clients_tag && service;
   if (first < application_tags_begin && !asks_for_token && !which->connection->trusted()) return refuse(*which);
+  if (!service && is_text(first) && begins_with_request_line(bytes)) service = http_service();
   if (!service && is_text(first)) service = default_service;
   if (!service && holds_early_ && first >= application_tags_begin) {
     which->early_bytes = bytes;
@@ -272,15 +278,15 @@ void Mux::Impl::serve(std::unique_ptr<Counted> connection, const Service& servic
   service.handler(std::move(connection), std::string(service.peeked ? bytes : bytes.substr(1)));
 }
 
-/// Gives a silent connection to the default service. Returns false if that is not possible.
+/// Gives a silent connection to the default service, or else to the HTTP server, because browsers connect ahead of time. Returns false if that is not possible.
 bool Mux::Impl::serve_silent(Waiting::iterator which) {
   Unclassified& silent = *which;
-  if (!default_service || silent.refused || !silent.early_bytes.empty() || silent.connection->unfinished())
-    return false;
+  const std::shared_ptr<const Service> service = default_service ? default_service : http_service();
+  if (!service || silent.refused || !silent.early_bytes.empty() || silent.connection->unfinished()) return false;
   std::unique_ptr<Counted> connection = std::move(silent.connection);
   connection->pause();
   waiting_.erase(which);
-  serve(std::move(connection), *std::shared_ptr(default_service), {});
+  serve(std::move(connection), *service, {});
   return true;
 }
 
@@ -401,6 +407,11 @@ Result<void> Mux::add_default(ServiceHandler handler) {
   if (impl_->default_service) return fail(Errc::invalid_argument, "the port already has a default service");
   impl_->default_service = std::make_shared<const Service>(Service{std::move(handler), true});
   return {};
+}
+
+void Mux::mark_http_service(Tag first_byte) {
+  FLOTILLA_ASSERT_ON(impl_->loop);
+  impl_->http_tag = first_byte;
 }
 
 std::shared_ptr<const void> Mux::remove_default() {

@@ -58,6 +58,8 @@ class Mux {
   /// The service for connections that no other service claims and whose first byte is_text(), or that send
   /// nothing before their deadline.
   Result<void> add_default(ServiceHandler handler);
+  /// See detail::mark_http_service().
+  void mark_http_service(Tag first_byte);
   /// Thread: loop, or any after the loop has ended, because destructors call it.
   /// The result owns the handler, so the caller can choose the thread that destroys it.
   std::shared_ptr<const void> remove(Tag tag);

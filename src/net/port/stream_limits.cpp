@@ -41,6 +41,10 @@ bool holds_early_connections(const StreamMux& port) {
   return port.impl() != nullptr && port.impl()->holds_early_connections();
 }
 
+void mark_http_service(StreamMux& port, Tag first_byte) {
+  if (port.impl() != nullptr) port.impl()->mark_http_service(first_byte);
+}
+
 bool pass_to_default_service(StreamMux& port, Stream& stream, std::string_view consumed) {
   const auto handler = port.impl() != nullptr ? port.impl()->default_handler() : nullptr;
   if (!handler) return false;

@@ -121,6 +121,10 @@ Result<void> StreamMuxImpl::add_default(StreamHandler handler) {
   return added;
 }
 
+void StreamMuxImpl::mark_http_service(Tag first_byte) {
+  on_loop([&] { port_->mux().mark_http_service(first_byte); });
+}
+
 std::shared_ptr<const StreamHandler> StreamMuxImpl::default_handler() {
   const std::lock_guard lock(mutex_);
   return default_.lock();

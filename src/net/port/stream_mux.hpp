@@ -45,6 +45,7 @@ class StreamMuxImpl : public std::enable_shared_from_this<StreamMuxImpl> {
   Result<void> add(Tag tag, StreamHandler handler);
   Result<void> add_peeked(std::string_view first_bytes, StreamHandler handler);
   Result<void> add_default(StreamHandler handler);
+  void mark_http_service(Tag first_byte);
   /// nullptr if there is no default service.
   std::shared_ptr<const StreamHandler> default_handler();
   /// Gets the streams with one of the tags of clients, which applications cannot claim. Requires: the tag is free.

@@ -159,7 +159,7 @@ bool is_sign_in_call(std::string_view payload) {
   return call && call->name == tokens_command_1_2 && !call->args.empty() && call->args[0] == "sign_in";
 }
 
-Result<Bytes> add_sign_in(WriteTxn& txn, const Args& args) {
+Result<Bytes> add_sign_in(WriteTxn& txn, const Args& args, Eviction eviction) {
   const std::string_view user = args[2];
   const std::string_view hash = args[3];
   std::chrono::milliseconds lifetime{};
@@ -175,11 +175,12 @@ Result<Bytes> add_sign_in(WriteTxn& txn, const Args& args) {
   if (hash.size() != token_hash_bytes || tokens.contains(key))
     return fail(Errc::invalid_argument, "each sign-in needs a hash of its own. Use flotilla/model/sign_ins.hpp");
   if (const auto others = sign_ins_at(tokens, sign_in_keys_of(caller)); others.size() >= sign_ins_per_user_max) {
-    // Evict the oldest sign-in, but prefer one that is no longer valid.
-    const auto oldest = std::ranges::min_element(others, {}, [&](const KeyedSignIn& one) {
-      return std::pair(one.row.is_valid_at(txn.time(), *issuer), one.row.issued);
+    // A sign-in that is no longer valid goes first.
+    const auto evicted = std::ranges::min_element(others, {}, [&](const KeyedSignIn& one) {
+      return std::pair(one.row.is_valid_at(txn.time(), *issuer),
+                       eviction == Eviction::oldest ? one.row.issued : one.row.end);
     });
-    remove_sign_in(tokens, oldest->key, oldest->row.end);
+    remove_sign_in(tokens, evicted->key, evicted->row.end);
   }
   const StoredSignIn added{Bytes(hash), issuer->id, issuer->generation, txn.time(), txn.time() + lifetime};
   tokens.put(key, encode_value(added));

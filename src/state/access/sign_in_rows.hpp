@@ -52,7 +52,7 @@ std::vector<std::string> sign_out_args(const CallerParts& whom, std::optional<st
 bool is_sign_in_call(std::string_view payload);
 
 /// These three are actions of change_tokens_1_2(). add_sign_in() returns the time at which the sign-in expires.
-Result<Bytes> add_sign_in(WriteTxn& txn, const Args& args);
+Result<Bytes> add_sign_in(WriteTxn& txn, const Args& args, Eviction eviction);
 Result<Bytes> sign_out(WriteTxn& txn, const Args& args);
 void sweep_sign_ins(WriteTxn& txn);
 

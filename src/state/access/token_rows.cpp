@@ -334,12 +334,12 @@ Result<Bytes> change_tokens(WriteTxn& txn, const Args& args) {
   return fail(token_usage());
 }
 
-Result<Bytes> change_tokens_1_2(WriteTxn& txn, const Args& args) {
+Result<Bytes> change_tokens_1_2(WriteTxn& txn, const Args& args, Eviction eviction) {
   if (const std::string_view caller = txn.caller(); !caller.empty()) {
     const auto allowed = permit_token_change(caller, rights_of_caller(txn.table(tokens_table), caller), args);
     if (!allowed) return fail(allowed.error());
   }
-  if ((args.size() == 5 || args.size() == 6) && args[0] == "sign_in") return add_sign_in(txn, args);
+  if ((args.size() == 5 || args.size() == 6) && args[0] == "sign_in") return add_sign_in(txn, args, eviction);
   if (args.size() >= 2 && args.size() <= 4 && args[0] == "sign_out") return sign_out(txn, args);
   if (args.size() == 1 && args[0] == "sweep") return sweep_sign_ins(txn), Bytes();
   if (args.size() == 3 && args[0] == "declare")

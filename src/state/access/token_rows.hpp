@@ -72,8 +72,10 @@ Result<void> permit_token_change(std::string_view caller, const model::Rights& r
 Result<StoredToken> valid_token(WriteTxn& txn, std::string_view name);
 /// Creates an issuer without a secret, or updates its permissions. `rights` is an encoded model::Rights.
 Result<StoredToken> declare_token(WriteTxn& txn, std::string_view name, std::string_view rights);
-/// The commands of release 1.1 and of release 1.2.
+/// Which sign-in a user loses who has too many.
+enum class Eviction : std::uint8_t { oldest, first_to_expire };
+/// The commands of release 1.1 and of release 1.2. The versions of the second one differ in their eviction.
 Result<Bytes> change_tokens(WriteTxn& txn, const Args& args);
-Result<Bytes> change_tokens_1_2(WriteTxn& txn, const Args& args);
+Result<Bytes> change_tokens_1_2(WriteTxn& txn, const Args& args, Eviction eviction);
 
 }  // namespace flotilla::state

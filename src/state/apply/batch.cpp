@@ -428,10 +428,12 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   if (trace != nullptr) trace->begin(entry, payload.name);
   const auto assertions = assertion_failures();
   const auto thrown = [&](std::string_view what) {
-    if (state_.follows_0_1()) return fail(Errc::command_failed, std::string(what.substr(0, error_text_bytes_max)));
+    constexpr auto cause = detail::Cause::quotes_data;
+    if (state_.follows_0_1())
+      return fail(Errc::command_failed, std::string(what.substr(0, error_text_bytes_max)), cause);
     // The text of an exception may say little. For example, that of std::stol is "stol".
     std::string text = fmt::format("the command {} threw an exception: {}", payload.name, what);
-    return fail(Errc::command_failed, text.substr(0, error_text_bytes_max));
+    return fail(Errc::command_failed, text.substr(0, error_text_bytes_max), cause);
   };
   Ending ending;
   std::optional<std::string> cannot_run;
@@ -476,7 +478,8 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   if (const auto& misuse = state_.misuse(); misuse && payload.is_strict && detail::parts_of_error(*misuse)) {
     ending = {fail(*misuse)};  // a typed error must begin with its name
   } else if (misuse && (ending.result || !state_.follows_0_1())) {
-    ending = {fail(Error(misuse->code(), fmt::format("command {}: {}", payload.name, misuse->message()), *misuse))};
+    ending = {fail(Error(misuse->code(), fmt::format("command {}: {}", payload.name, misuse->message()),
+                         detail::CauseSet(*misuse) | detail::Cause::quotes_data))};
   }
   if (!ending.replicated_text && !payload.request.is_timer()) {
     log_line(parts_.log_sink, LogLevel::info, "entry {}: {}", entry.index.value, ending.result.error().message());

@@ -1,8 +1,10 @@
 // The cursors of Selection::page() on a declared table (FORMAT.md#page-cursors).
 #include "encoding/page_cursors.hpp"
 #include "encoding/type_tree.hpp"
+#include "encoding/web_text.hpp"
 #include "flotilla/detail/open_table.hpp"
 #include "flotilla/selection.hpp"
+#include "state/txn/running_command.hpp"
 #include "state/txn/table_access.hpp"
 
 namespace flotilla::detail {
@@ -31,8 +33,21 @@ Bytes OpenTable::key_of_cursor(std::string_view cursor, std::string_view index, 
   const std::optional<Bytes> key = cursors.key_of(cursor);
   // A cursor that is a plain key comes from a command, an earlier release or a table with text keys. It is accepted if
   // it has the type of the keys.
-  if (key && (*key != cursor || !is_recorded() || is_key_of(known().stored, index, cursor))) return *key;
-  throw Rejected(Errc::invalid_argument, cursors.refusal());
+  const bool is_plain_key = key == cursor && is_recorded();
+  const bool is_damaged = is_plain_key && (!index.empty() || known().stored.key_type != "text") &&
+                          encoding::PageCursors::was_converted_to_text(cursor);
+  if (key && !is_damaged && (!is_plain_key || is_key_of(known().stored, index, cursor))) return *key;
+  throw Rejected::without_data(Errc::invalid_argument, cursors.refusal());
+}
+
+// The result of a log entry must be the same in all releases, so commands know no text forms.
+Bytes cursor_from_caller(std::string_view next) {
+  return running_command.state == nullptr ? encoding::bytes_of_cursor_text(next).value_or(Bytes(next)) : Bytes(next);
+}
+
+Bytes cursor_for_caller(Bytes next) {
+  const bool is_ambiguous = running_command.state == nullptr && encoding::looks_like_cursor_text(next);
+  return is_ambiguous ? encoding::opaque_text(next) : std::move(next);
 }
 
 }  // namespace flotilla::detail
