@@ -37,6 +37,7 @@ void check_patch(std::string_view old, std::string_view wanted) {
 
 }  // namespace
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer chooses the name.
 extern "C" int LLVMFuzzerInitialize(int* count, char*** words) {
   const std::string row = "a row that is longer than two blocks, and has an ä and a € among its letters";
   return test::write_seeds(
@@ -48,6 +49,7 @@ extern "C" int LLVMFuzzerInitialize(int* count, char*** words) {
        "1" + row + "2|3" + row + "4"});
 }
 
+// NOLINTNEXTLINE(readability-identifier-naming)
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view in(reinterpret_cast<const char*>(data), size);
   check_message(in);

@@ -4,6 +4,8 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/end_users.hpp"
+
 namespace flotilla::http {
 
 UnsentResults::Message LiveMessages::answer(std::uint64_t id, const Result<std::string>& answer, bool is_last) const {
@@ -22,7 +24,7 @@ std::string LiveMessages::cause(const Error& why) const {
 }
 
 std::string LiveMessages::fields_of(const Error& why, beast::status status) const {
-  return failure_fields(why, status);
+  return failure_fields(detail::for_caller(*db_, caller_, why), status);
 }
 
 }  // namespace flotilla::http

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 
 #include "http/calls/unsent_results.hpp"
 
@@ -11,6 +12,8 @@ namespace flotilla::http {
 /// Thread: any.
 class LiveMessages {
  public:
+  LiveMessages(DB& db, model::Caller caller) : db_(&db), caller_(std::move(caller)) {}
+
   /// `answer` is a JSON object. `is_last` says that the query ends with this message, which a denial also does.
   UnsentResults::Message answer(std::uint64_t id, const Result<std::string>& answer, bool is_last = false) const;
   UnsentResults::Message failure(std::uint64_t id, const Error& why, bool is_last) const;
@@ -19,6 +22,9 @@ class LiveMessages {
 
  private:
   std::string fields_of(const Error& why, beast::status status) const;
+
+  DB* db_;
+  model::Caller caller_;
 };
 
 }  // namespace flotilla::http

@@ -135,6 +135,7 @@ class LiveSession {
       Result<model::Caller> holder = co_await std::move(asking);
       if (!holder) co_return fail(holder.error());
       caller_ = std::move(*holder);
+      messages_ = LiveMessages(exchange_.db, caller_);
     }
     detail::set_stranger(exchange_.client.stream(), false);
     co_return Result<void>();
@@ -323,7 +324,7 @@ class LiveSession {
   WebSocket socket_;
   SocketCalls calls_;
   SentResults sent_;
-  LiveMessages messages_;
+  LiveMessages messages_{exchange_.db, model::Caller()};
   model::Caller caller_;
   bool takes_parts_and_patches_ = false;
   const std::shared_ptr<void> single_count_ = std::make_shared<char>();  ///< each SingleQuery has a copy

@@ -16,12 +16,14 @@ namespace {
 
 /// A shorter copy would save little more than its own description.
 constexpr std::size_t patch_block_bytes = 32;
+/// Blocks overlap, so that one of them has the whole key of each row, wherever that begins.
+constexpr std::size_t patch_block_distance = patch_block_bytes / 2;
 /// A shorter result fits into one packet.
 constexpr std::size_t patched_bytes_min = 1024;
 
 std::atomic<std::size_t> all_sent_result_bytes = 0;
 
-std::size_t common_length(auto one, auto one_end, auto other, auto other_end) {
+std::size_t common_length(const auto& one, const auto& one_end, const auto& other, const auto& other_end) {
   return static_cast<std::size_t>(std::mismatch(one, one_end, other, other_end).first - one);
 }
 std::size_t common_prefix_length(std::string_view one, std::string_view other) {
@@ -31,13 +33,13 @@ std::size_t common_suffix_length(std::string_view one, std::string_view other) {
   return common_length(one.rbegin(), one.rend(), other.rbegin(), other.rend());
 }
 
-/// Finds the aligned blocks of a part of a text by their contents. It leaves out those that occur twice, because rows
+/// Finds the blocks of a part of a text by their contents. It leaves out those that occur twice, because rows
 /// have much in common, and a match in the wrong row ends soon.
 class UniqueBlocks {
  public:
   UniqueBlocks(std::string_view text, std::size_t begin, std::size_t end)
-      : text_(text), slots_(std::bit_ceil(4 * ((end - begin) / patch_block_bytes) + 1), none) {
-    for (std::size_t at = begin; at + patch_block_bytes <= end; at += patch_block_bytes) {
+      : text_(text), slots_(std::bit_ceil(2 * ((end - begin) / patch_block_distance) + 1), none) {
+    for (std::size_t at = begin; at + patch_block_bytes <= end; at += patch_block_distance) {
       std::size_t& slot = slots_[slot_of(text.substr(at))];
       slot = slot == none ? at : several;
     }
@@ -101,8 +103,13 @@ std::vector<PatchStep> difference(std::string_view old, std::string_view wanted)
       at += std::min((at - done) / 1024 | 1U, patch_block_bytes - 1);
       continue;
     }
-    const std::size_t before = common_suffix_length(old.substr(0, *found), wanted.substr(done, at - done));
     const std::size_t after = common_prefix_length(old.substr(*found), rest);
+    // A long match replaces the short ones before it, which have come from wrong rows. Its reach keeps the time linear.
+    const std::size_t reach = std::min(at, at - done + after);
+    std::size_t before = common_suffix_length(old.substr(0, *found), wanted.substr(at - reach, reach));
+    for (; !steps.empty() && done - (steps.back().end - steps.back().begin) >= at - before; steps.pop_back())
+      done -= steps.back().text.size() + steps.back().end - steps.back().begin;
+    before = std::min(before, at - done);
     copy(*found - before, at - before, before + after);
     at += after;
   }
