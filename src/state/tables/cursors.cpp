@@ -3,14 +3,21 @@
 
 #include "encoding/page_cursors.hpp"
 #include "encoding/type_tree.hpp"
+#include "encoding/web_text.hpp"
 #include "flotilla/detail/open_table.hpp"
 #include "flotilla/selection.hpp"
 #include "state/txn/database.hpp"
+#include "state/txn/running_command.hpp"
 #include "state/txn/table_access.hpp"
 #include "state/values/readers_program.hpp"
 
 namespace flotilla::detail {
 namespace {
+
+/// In a command, release 1.2 takes the text form of a cursor for a key, and all voters must get the same result.
+bool knows_cursor_texts() {
+  return running_command.state == nullptr || running_command.state->program().voters->are_all_upgraded();
+}
 
 bool is_key_of(const state::StoredTable& table, std::string_view index, std::string_view key) {
   const state::StoredIndex* const stored = table.index(index);
@@ -93,12 +100,23 @@ Bytes OpenTable::key_of_cursor(std::string_view cursor, std::string_view index, 
   const std::optional<Bytes> key = cursors.key_of(cursor);
   if (key && (*key != cursor || !is_recorded())) return *key;
   if (is_recorded()) {
+    const bool is_damaged = (!index.empty() || known().stored.key_type != "text") &&
+                            encoding::PageCursors::was_converted_to_text(cursor);
     if (auto moved = FormerTable(*this).key_of(cursor, known().stored, index, Ranges::is_backward(range)))
       return *moved;
     // A plain key comes from an earlier release or a table with text keys. It must have the type of the keys.
-    if (key && is_key_of(known().stored, index, cursor)) return *key;
+    if (key && !is_damaged && is_key_of(known().stored, index, cursor)) return *key;
   }
-  throw Rejected(Errc::invalid_argument, cursors.refusal());
+  throw Rejected::without_data(Errc::invalid_argument, cursors.refusal());
+}
+
+Bytes cursor_from_caller(std::string_view next) {
+  return knows_cursor_texts() ? encoding::bytes_of_cursor_text(next).value_or(Bytes(next)) : Bytes(next);
+}
+
+Bytes cursor_for_caller(Bytes next) {
+  const bool is_ambiguous = knows_cursor_texts() && encoding::looks_like_cursor_text(next);
+  return is_ambiguous ? encoding::opaque_text(next) : std::move(next);
 }
 
 }  // namespace flotilla::detail
