@@ -68,6 +68,9 @@ struct ClientOptions {
   /// If this is not empty, a member's certificate must also be valid for one of these host names or IP addresses, at whichever
   /// address the client reaches it. Set it if the authority also signs for others. It needs `authority_file`.
   std::vector<std::string> server_names = {};
+  /// A file with the named token. If it can be used, it overrides `token`. The client reads it again for each connection, and when
+  /// a member refuses the token. So it keeps working after a rotation, if the file is replaced before the old token ends.
+  std::filesystem::path token_file = {};
 };
 
 /// Which pairs of a table to read: those with low <= key < high, in order.

@@ -269,6 +269,8 @@ struct Status {
     std::uint64_t spool_bytes = 0;        ///< of the files in the data directory that wait for the archive
     std::uint64_t missing_entries = 0;    ///< in gaps that no other member has filled yet
     Index events_after = {};              ///< this member is known to have the events of all later entries
+    /// The log time of the backup at `backup_index`, since 1970; 0 if there is none.
+    std::chrono::milliseconds backup_time{0};
   };
   /// * nullopt if this member writes no journal.
   std::optional<Journal> journal;
@@ -316,6 +318,16 @@ struct Status {
   };
   std::vector<FailedTimers> failed_timers;  ///< sorted by command
   std::uint64_t discarded_timers = 0;       ///< failed timers that were discarded to make room for these
+
+  /// A named token that expires within 14 days, and is in the last fifth of its lifetime.
+  struct ExpiringToken {
+    std::string name;
+    std::chrono::milliseconds left{0};
+  };
+  std::vector<ExpiringToken> expiring_tokens;  ///< at most 20, the most urgent first
+
+  /// Whether `flotilla may-stop` is asking for this member. Once the member may stop, it is also `not_ready`.
+  bool waits_to_stop = false;
 };
 
 /// The name of the enumerator, such as "leader".

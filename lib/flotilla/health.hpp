@@ -40,6 +40,9 @@ enum class Condition : std::uint8_t {
 struct Problem {
   std::string what;
   std::string next;  ///< what to do about it; empty if `what` says it
+  /// A short name for programs and alerts, such as "member_silent". It stays the same while the sentences change.
+  std::string kind = {};
+  Address member = {};  ///< the member that it concerns, if the rule is about single members
 };
 
 /// A member of the configuration, and what it has answered.

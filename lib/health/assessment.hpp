@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "flotilla/health.hpp"
@@ -69,6 +70,22 @@ class Assessment {
 /// The result of a rule that finds at most one problem. A rule that can find several returns Problems.
 using Finding = std::optional<Problem>;
 using Problems = std::vector<Problem>;
+
+/// A rule with the Problem::kind of what it finds. Alerts depend on these names, so they never change.
+template <class Find>
+struct NamedRule {
+  std::string_view kind;
+  Find find;
+};
+
+/// Sets the kind and the member of the problems that have no kind yet.
+inline void name_new(Problems& problems, std::string_view kind, const Address& member = {}) {
+  for (Problem& problem : problems) {
+    if (!problem.kind.empty()) continue;
+    problem.kind = kind;
+    if (problem.member.empty()) problem.member = member;
+  }
+}
 
 /// Appends what the rules for single members find, and those for unlisted addresses.
 void add_member_problems(const Assessment& facts, Problems& problems);

@@ -202,11 +202,19 @@ Finding leader_is_out_of_reach(const Assessment& facts) {
 }
 
 /// Why commands fail or wait. Only the first one that applies is reported.
-constexpr ClusterRule outage_rules[] = {
-    leader_sees_second_cluster, leader_refuses,  no_usable_data,
-    leader_is_fenced,           too_few_store,   no_majority,
-    too_few_future_voters,      no_member_leads, leader_is_unproven,
-    commands_hang_everywhere,   too_few_confirm, leader_is_out_of_reach,
+constexpr NamedRule<ClusterRule> outage_rules[] = {
+    {"second_cluster", leader_sees_second_cluster},
+    {"leader_refuses", leader_refuses},
+    {"no_usable_data", no_usable_data},
+    {"no_usable_data", leader_is_fenced},
+    {"too_few_store", too_few_store},
+    {"no_majority", no_majority},
+    {"no_majority", too_few_future_voters},
+    {"no_leader", no_member_leads},
+    {"no_leader", leader_is_unproven},
+    {"command_hangs", commands_hang_everywhere},
+    {"unconfirmed", too_few_confirm},
+    {"no_leader", leader_is_out_of_reach},
 };
 
 /// Members that hold their answers report a dispute in Status::unconfirmed instead.
@@ -231,15 +239,16 @@ Finding only_leader_has_room(const Assessment& facts) {
   return std::nullopt;
 }
 
-constexpr ClusterRule cluster_warning_rules[] = {
-    data_is_disputed,
-    only_leader_has_room,
+constexpr NamedRule<ClusterRule> cluster_warning_rules[] = {
+    {"data_differs", data_is_disputed},
+    {"only_leader_has_room", only_leader_has_room},
 };
 
 Finding find_outage(Assessment& facts) {
-  for (const ClusterRule rule : outage_rules) {
+  for (const auto& [kind, rule] : outage_rules) {
     Finding found = rule(facts);
     if (!found) continue;
+    found->kind = kind;
     facts.is_unconfirmed = rule == too_few_confirm;
     return found;
   }
@@ -253,7 +262,8 @@ Problem fragmented_file(const Address& address, const Status& status) {
           ? "It is compacting the file, which ends that."
           : fmt::format("Compact the file with `flotilla compact -c {}`. If this keeps coming back, restart the member "
                         "with --write-buffer 64MiB; see docs/tuning.md#large-values.",
-                        address)};
+                        address),
+      "fragmented", address};
 }
 
 /// The cluster has gone on, so this is only a note.
@@ -282,34 +292,55 @@ Problem timers_have_failed(const Status& status) {
           "retry`. If they are not needed, run `flotilla timers drop`."};
 }
 
+/// This is only a note, because a token may be meant to end.
+Problem token_expires(const Status::ExpiringToken& token) {
+  return {fmt::format("The token {} expires in about {}.", token.name, about(token.left)),
+          fmt::format("If it is still needed, rotate it and give its holder the new text: flotilla token rotate {}",
+                      token.name)};
+}
+
 Health assess_cluster(const std::vector<MemberAnswer>& answers, const Status& best) {
   Assessment facts(answers, best);
   Finding outage = find_outage(facts);
   facts.available = !outage;
   Problems problems;
-  const auto add = [&problems](Finding found) {
+  const auto add = [&problems](std::string_view kind, Finding found) {
     if (found) problems.push_back(std::move(*found));
+    name_new(problems, kind);
   };
-  add(unfinished_change(facts.health.members));
-  add(std::move(outage));
-  for (const ClusterRule rule : cluster_warning_rules) add(rule(facts));
+  add("unfinished_change", unfinished_change(facts.health.members));
+  if (outage) problems.push_back(std::move(*outage));
+  for (const auto& [kind, rule] : cluster_warning_rules) add(kind, rule(facts));
   add_member_problems(facts, problems);
   Finding decision = newest_decision(facts);
   Health health = std::move(facts.health);
+  const auto name = [&](std::string_view kind) {
+    name_new(problems, kind);
+    name_new(health.notes, kind);
+  };
   health.steps = best.steps;
   health.notes = judge_steps(best.steps, problems);
+  name("migration");
   if (decision) health.notes.push_back(std::move(*decision));
+  name("faulty_command");
   judge_indexes(health.members, problems);
+  name("index_differs");
   judge_commands(health.members, problems, health.notes);
+  name("programs_differ");
   judge_journals(health.members, problems, health.notes);
+  name("journal");
   if (!best.failed_timers.empty()) health.notes.push_back(timers_have_failed(best));
+  name("timers_failed");
+  for (const Status::ExpiringToken& token : best.expiring_tokens) health.notes.push_back(token_expires(token));
+  name("token_expires");
   for (const MemberHealth& member : health.members) {
     if (member.status && member.status->fragmented)
       health.notes.push_back(fragmented_file(member.info.address, *member.status));
     if (!member.status || !member.status->write_buffer_would_help) continue;
     health.notes.push_back({fmt::format("{} rewrites many pages for small changes.", member.info.address),
                             "A write buffer would make it faster. Restart it with --write-buffer 64MiB "
-                            "(Options::write_buffer_bytes); see docs/tuning.md."});
+                            "(Options::write_buffer_bytes); see docs/tuning.md.",
+                            "write_buffer", member.info.address});
   }
   health.condition = !facts.available   ? Condition::unavailable
                      : problems.empty() ? Condition::healthy
@@ -327,10 +358,12 @@ Health assess_answers(const std::vector<MemberAnswer>& answers) {
           {fmt::format("{} does not answer: {}.", answer.address, answer.status.error().message()),
            refuses_the_secret(answer) ? "Unless only a proxy answers, it runs, and its cluster may work. Give it and "
                                         "this program the same secret or authority. Renew any expired certificate."
-                                      : ""});
+                                      : "",
+           "member_silent", answer.address});
     } else {
       const std::string why = answer.status->no_leader ? ": " + answer.status->no_leader->message() : "";
-      health.problems.push_back({fmt::format("{} waits for its cluster{}.", answer.address, why), {}});
+      health.problems.push_back(
+          {fmt::format("{} waits for its cluster{}.", answer.address, why), {}, "not_joined", answer.address});
     }
   }
   return health;
@@ -346,7 +379,7 @@ Health assess(const std::vector<MemberAnswer>& answers) {
         health.problems.begin(),
         {"The process that asks the members has no free file descriptors, so they may work although "
          "they seem not to answer.",
-         "Raise its limit of open files, or ask from another process. Change no member until then."});
+         "Raise its limit of open files, or ask from another process. Change no member until then.", "file_limit"});
   }
   return health;
 }

@@ -214,13 +214,15 @@ Finding is_cut_off(const Assessment& facts, const MemberHealth& member, const St
 }
 
 /// The first one that applies is the only problem that is reported for its member.
-constexpr Finding (*halt_rules[])(const Assessment&, const MemberHealth&, const Status&) = {
-    has_stopped, disk_hangs, command_hangs, receives_snapshot, snapshot_failed, is_cut_off,
+constexpr NamedRule<Finding (*)(const Assessment&, const MemberHealth&, const Status&)> halt_rules[] = {
+    {"member_stopped", has_stopped},      {"disk_hangs", disk_hangs},           {"command_hangs", command_hangs},
+    {"member_behind", receives_snapshot}, {"snapshot_failed", snapshot_failed}, {"member_cut_off", is_cut_off},
 };
 
 Finding find_halt(const Assessment& facts, const MemberHealth& member, const Status& status) {
-  for (const auto rule : halt_rules) {
-    if (Finding found = rule(facts, member, status)) return found;
+  for (const auto& [kind, rule] : halt_rules) {
+    Finding found = rule(facts, member, status);
+    if (found) return Problem{std::move(found->what), std::move(found->next), std::string(kind), member.info.address};
   }
   return std::nullopt;
 }
@@ -437,11 +439,26 @@ Finding time_is_ahead(const Assessment&, const MemberHealth&, const Status& stat
 }
 
 /// All that apply are reported, in this order.
-constexpr Rule<MemberHealth> member_warning_rules[] = {
-    sees_second_cluster, cannot_forward,      finds_no_leader,     refuses_commands, is_called_by_another_cluster,
-    has_broken_links,    has_bad_credentials, certificate_expires, timer_is_overdue, holds_answers,
-    has_diverged,        catches_up,          is_not_ready,        is_unfit_to_lead, cannot_checkpoint,
-    disk_fills,          clock_differs,       time_is_ahead,       has_damaged_log,
+constexpr NamedRule<Rule<MemberHealth>> member_warning_rules[] = {
+    {"second_cluster", sees_second_cluster},
+    {"member_cut_off", cannot_forward},
+    {"member_cut_off", finds_no_leader},
+    {"member_refuses", refuses_commands},
+    {"second_cluster", is_called_by_another_cluster},
+    {"broken_link", has_broken_links},
+    {"credentials", has_bad_credentials},
+    {"credentials", certificate_expires},
+    {"timers_wait", timer_is_overdue},
+    {"unconfirmed", holds_answers},
+    {"data_differs", has_diverged},
+    {"member_behind", catches_up},
+    {"member_not_ready", is_not_ready},
+    {"unfit_to_lead", is_unfit_to_lead},
+    {"checkpoints_fail", cannot_checkpoint},
+    {"disk_fills", disk_fills},
+    {"clock_differs", clock_differs},
+    {"time_ahead", time_is_ahead},
+    {"log_damaged", has_damaged_log},
 };
 
 // --- An address that the configuration lacks
@@ -476,10 +493,10 @@ Problems is_moved_or_copied(const Assessment& facts, const MemberAnswer& answer,
   return problems;
 }
 
-constexpr Rule<MemberAnswer> unlisted_rules[] = {
-    is_second_cluster,
-    has_not_joined,
-    is_moved_or_copied,
+constexpr NamedRule<Rule<MemberAnswer>> unlisted_rules[] = {
+    {"second_cluster", is_second_cluster},
+    {"not_joined", has_not_joined},
+    {"moved_or_copied", is_moved_or_copied},
 };
 
 void append(Problems& problems, Finding found) {
@@ -493,26 +510,31 @@ void append(Problems& problems, const Problems& found) {
 }  // namespace
 
 void add_member_problems(const Assessment& facts, Problems& problems) {
-  const auto apply = [&](const auto& rules, const auto& subject) {
+  const auto apply = [&](const auto& rules, const auto& subject, const Address& address) {
     for (const auto& rule : rules) {
-      std::visit([&](auto find) { append(problems, find(facts, subject, *subject.status)); }, rule);
+      std::visit([&](auto find) { append(problems, find(facts, subject, *subject.status)); }, rule.find);
+      name_new(problems, rule.kind, address);
     }
   };
   for (const MemberAnswer& answer : facts.answers) {
-    if (facts.is_unlisted(answer)) apply(unlisted_rules, answer);
+    if (facts.is_unlisted(answer)) apply(unlisted_rules, answer, answer.address);
   }
   for (const MemberHealth* const member : worst_first(facts)) {
+    const Address& address = member->info.address;
     if (member->lost) {
       append(problems, judge_lost(facts, member->info));
+      name_new(problems, member->foreign ? "second_cluster" : "member_lost", address);
     } else if (!member->status) {
       append(problems, judge_silent(facts, member->info));
+      name_new(problems, "member_silent", address);
     } else if (Finding halt = find_halt(facts, *member, *member->status)) {
       append(problems, std::move(halt));
     } else {
-      apply(member_warning_rules, *member);
+      apply(member_warning_rules, *member, address);
     }
     // This may be the cause of a halt, so it is reported in any case.
     if (member->status) append(problems, listens_only_on_loopback(facts, *member, *member->status));
+    name_new(problems, "only_on_loopback", address);
   }
 }
 

@@ -109,7 +109,8 @@ int run(int count, char** words, Commands commands, const web::Routes* routes,
       "Any subcommand but serve exits with 74 if it cannot write its output.");
   Program program{app, commands, routes, services};
   program.group = "A cluster";
-  for (const auto add : {add_serve, add_status, add_top, add_members, add_compare, add_bench}) add(program);
+  for (const auto add : {add_serve, add_status, add_top, add_may_stop, add_members, add_compare, add_bench})
+    add(program);
   program.group = "Data";
   for (const auto add :
        {add_data, add_query, add_sql, add_watch, add_consumers, add_import_rows, add_export, add_import})

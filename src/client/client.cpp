@@ -76,7 +76,8 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
         {.addresses = options_.addresses,
          .only_these = options_.only_these,
          .cluster_id = options_.cluster_id,
-         .token = options_.token},
+         .token = options_.token,
+         .token_file = options_.token_file},
         options_.through,
         client::Link::Events{
             .up = [self = shared_from_this()] { self->send_all(); },
@@ -452,6 +453,11 @@ constexpr std::chrono::milliseconds no_deadline = std::chrono::hours(24);
 
 Result<Client> Client::open(ClientOptions options) {
   if (options.addresses.empty()) return fail(Errc::invalid_argument, "ClientOptions::addresses is empty");
+  if (!options.token_file.empty()) {
+    auto token = client::read_token_file(options.token_file);
+    if (!token && options.token.empty()) return fail(token.error());
+    options.token = std::move(token).value_or(options.token);
+  }
   const bool has_all =
       !options.certificate_file.empty() && !options.key_file.empty() && !options.authority_file.empty();
   const bool has_any =
@@ -618,6 +624,11 @@ Result<void> client::decide(Client& client, NodeId member) {
 
 Result<void> client::skip(Client& client, const state::EntryId& entry) {
   return change(detail::ClientAccess::impl_of(client), services::Change::skip(entry), CallOptions());
+}
+
+Result<void> client::announce_stop(Client& client, StopIntent intent, CallOptions call) {
+  return without_value(
+      ask(detail::ClientAccess::impl_of(client), Ask::announce_stop, std::string(1, static_cast<char>(intent)), call));
 }
 
 Result<void> client::stream_backup(Client& client, std::function<Result<void>(std::string_view)> take,

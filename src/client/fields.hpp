@@ -102,6 +102,7 @@ void visit_fields(T& journal, Visit&& visit) {
   visit("spool_bytes", journal.spool_bytes);
   visit("missing_entries", journal.missing_entries);
   visit("events_after", journal.events_after);
+  visit("backup_time", journal.backup_time);
 }
 
 template <Is<Status::Consumer> T, class Visit>
@@ -117,6 +118,12 @@ template <Is<Status::FailedTimers> T, class Visit>
 void visit_fields(T& timers, Visit&& visit) {
   visit("command", timers.command);
   visit("count", timers.count);
+}
+
+template <Is<Status::ExpiringToken> T, class Visit>
+void visit_fields(T& token, Visit&& visit) {
+  visit("name", token.name);
+  visit("left", token.left);
 }
 
 template <Is<Status> T, class Visit>
@@ -198,6 +205,8 @@ void visit_fields(T& status, Visit&& visit) {
   visit("decision", status.decision);
   visit("failed_timers", status.failed_timers);
   visit("discarded_timers", status.discarded_timers);
+  visit("expiring_tokens", status.expiring_tokens);
+  visit("waits_to_stop", status.waits_to_stop);
 }
 
 template <Is<Distribution> T, class Visit>

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/protocol.hpp"
 #include "flotilla/client.hpp"
 #include "state/values/skipped.hpp"
 
@@ -23,6 +24,9 @@ Result<Bytes> ask_about_consumer(Client& client, Bytes request, std::chrono::mil
 /// These ask the leader to log a decision; see services::Change.
 Result<void> decide(Client& client, NodeId member);
 Result<void> skip(Client& client, const state::EntryId& entry);
+
+/// Tells the member of this client. Before release 1.3, it answers with version_unsupported.
+Result<void> announce_stop(Client& client, StopIntent intent, CallOptions call);
 
 /// Like Client::backup(), but passes the bytes to `take`, in order.
 Result<void> stream_backup(Client& client, std::function<Result<void>(std::string_view)> take,

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "client/record.hpp"
+#include "client/token_text.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "net/links/mux.hpp"
@@ -151,7 +152,8 @@ Link::Options Link::known() const {
           .only_these = options_.only_these,
           .cluster_id = cluster_id_,
           .has_learned_cluster = options_.has_learned_cluster || !options_.cluster_id,
-          .token = options_.token};
+          .token = newest_token_,
+          .token_file = options_.token_file};
 }
 
 Address Link::address() const {
@@ -248,6 +250,7 @@ void Link::drop_attempts(Dropped& dropped) {
 
 void Link::dialed(std::uint64_t attempt, Result<Stream> stream) {
   if (!stream) return lost(attempt, stream.error());
+  const std::string token = newest_token();
   const auto frames = FrameStream::start(
       std::move(*stream), frame_bytes_max,
       {.frame = [self = shared_from_this(),
@@ -262,14 +265,38 @@ void Link::dialed(std::uint64_t attempt, Result<Stream> stream) {
     }
     running->second.frames = frames;
     running->second.greeted = Clock::now();
+    running->second.token = token;
   }
   frames->send(static_cast<std::uint8_t>(Ask::hello), encode(RequestHead{greeting_id, RequestHead::wants_causes}),
-               options_.token);
+               token);
+}
+
+/// A file that cannot be used may just be in the middle of a change, so the previous token stays.
+std::string Link::newest_token() {
+  const std::string token = options_.token_file.empty() ? "" : read_token_file(options_.token_file).value_or("");
+  const std::lock_guard lock(mutex_);
+  if (!token.empty()) newest_token_ = token;
+  return newest_token_;
+}
+
+/// Whether the refusal is about a token that the file has replaced. Another connection then cures it.
+bool Link::has_newer_token(std::uint64_t attempt, const Error& refusal) {
+  if (options_.token_file.empty() || !model::is_unknown_token(refusal)) return false;
+  const std::string newest = newest_token();
+  const std::lock_guard lock(mutex_);
+  const auto running = attempts_.find(attempt);
+  return newest != (running == attempts_.end() ? present_token_ : running->second.token);
 }
 
 void Link::receive(std::uint64_t attempt, net::ReceivedFrame frame) {
   Decoder in(frame.body.view());
   if (frame.type == answer_frame && in.u64() == greeting_id) return greeted(attempt, frame);
+  if (frame.type == answer_frame && !options_.token_file.empty()) {
+    const ErrorHead head = decode_error_head(in);
+    if (head.code == Errc::invalid_argument) {
+      if (const Error refusal = head.with(in.rest()); has_newer_token(attempt, refusal)) return lost(attempt, refusal);
+    }
+  }
   std::function<void(net::ReceivedFrame)> tell;
   {
     const std::lock_guard lock(mutex_);
@@ -335,6 +362,7 @@ void Link::greeted(std::uint64_t attempt, const net::ReceivedFrame& frame) {
 }
 
 void Link::turned_away(std::uint64_t attempt, const Error& why) {
+  if (has_newer_token(attempt, why)) return lost(attempt, why);
   std::unique_lock lock(mutex_);
   // While another member serves this client, one that disagrees has the older data.
   const bool counts = model::is_unknown_token(why) && (state_ != State::up || attempt == attempt_);
@@ -350,6 +378,7 @@ void Link::adopt(std::uint64_t attempt) {
   attempt_ = attempt;
   frames_ = std::move(adopted.frames);
   present_ = adopted.address;
+  present_token_ = std::move(adopted.token);
   next_ = present_ + 1;
   tried_ = 1;
   asked_ = adopted.greeted;

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <filesystem>
 #include <functional>
 #include <map>
 #include <memory>
@@ -45,6 +46,7 @@ class Link : public std::enable_shared_from_this<Link> {
     std::chrono::milliseconds leaderless_max{500};
     bool has_learned_cluster = false;  ///< `cluster_id` comes from another link, not from the user
     std::string token = {};
+    std::filesystem::path token_file = {};  ///< may have a newer token than `token`
   };
 
   Link(StreamMux& mux, Options options, Events events);
@@ -85,6 +87,7 @@ class Link : public std::enable_shared_from_this<Link> {
     std::function<void()> cancel_dial = {};
     std::shared_ptr<FrameStream> frames = {};  ///< once the dial has succeeded
     Clock::time_point greeted = {};
+    std::string token = {};  ///< that it has presented
   };
   /// Ends attempts in its destructor. That may call lost(), so it must be declared before the lock.
   struct Dropped {
@@ -97,6 +100,8 @@ class Link : public std::enable_shared_from_this<Link> {
   void receive(std::uint64_t attempt, net::ReceivedFrame frame);
   void greeted(std::uint64_t attempt, const net::ReceivedFrame& frame);
   void turned_away(std::uint64_t attempt, const Error& why);
+  std::string newest_token();
+  bool has_newer_token(std::uint64_t attempt, const Error& refusal);
   void lost(std::uint64_t attempt, const Error& error);
   void count_turn(Clock::time_point posted);
   void greet(FrameStream& frames);
@@ -120,6 +125,8 @@ class Link : public std::enable_shared_from_this<Link> {
   std::uint64_t last_attempt_ = 0;
   std::uint64_t attempt_ = 0;  ///< the one that is up, or 0; events of connections that have ended are ignored
   std::shared_ptr<FrameStream> frames_;
+  std::string newest_token_ = options_.token;
+  std::string present_token_;  ///< of the connection that is up
   std::vector<Address> addresses_;
   ClusterId cluster_id_ = options_.cluster_id;
   std::size_t present_ = 0;  ///< of addresses_: the one that is up, or was dialled last

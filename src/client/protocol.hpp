@@ -40,6 +40,13 @@ enum class Ask : std::uint8_t {
   duplicates = 19,
   events = 20,
   query_in_parts = 21,
+  announce_stop = 22,
+};
+/// The field of Ask::announce_stop.
+enum class StopIntent : std::uint8_t {
+  none,
+  waits,  ///< the member is to stop as soon as the cluster can do without it
+  stops,  ///< it is about to stop, so no other member may count on it
 };
 inline constexpr std::uint8_t answer_frame = 64;
 inline constexpr std::uint8_t news_frame = 65;

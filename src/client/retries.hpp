@@ -38,7 +38,7 @@ inline bool is_of_member(const Error& error) {
 }
 
 inline bool works_anywhere(Ask kind) {
-  return kind != Ask::compact && kind != Ask::checkpoint && kind != Ask::content;
+  return kind != Ask::compact && kind != Ask::checkpoint && kind != Ask::content && kind != Ask::announce_stop;
 }
 
 /// A member that was paused may still carry out its copy of such a change, and so undo later ones. The success of a second

@@ -2,9 +2,11 @@
 
 #include <charconv>
 #include <cstdint>
+#include <fstream>
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/value_text.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "net/tls/secrets.hpp"
 #include "state/access/sign_in_rows.hpp"
@@ -65,6 +67,22 @@ std::string SignInText::text() const {
   std::string hex_user;
   for (const char byte : user) hex_user += fmt::format("{:02x}", static_cast<unsigned char>(byte));
   return fmt::format("{}{}~{}~{:x}_{}", token_prefix, issuer, hex_user, end.time_since_epoch().count(), digits);
+}
+
+Result<std::string> read_token_file(const std::filesystem::path& path) {
+  // A pipe could be read only once, and would block the thread of the client.
+  std::error_code ignored;
+  std::ifstream file;
+  if (std::filesystem::is_regular_file(path, ignored)) file.open(path, std::ios::binary);
+  if (!file.is_open()) return fail(Errc::io_error, fmt::format("{} is no file that can be read", path.string()));
+  std::string text(std::size_t{1} << 12, '\0');
+  text.resize(static_cast<std::size_t>(file.read(text.data(), std::ssize(text)).gcount()));
+  constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
+  if (text.starts_with(byte_order_mark)) text.erase(0, byte_order_mark.size());
+  std::string token(detail::trimmed(std::string_view(text).substr(0, text.find('\n'))));
+  if (name_of_token(token) || SignInText::parse(token)) return token;
+  return fail(Errc::invalid_argument,
+              fmt::format("{} has no named token. `flotilla token create` makes one", path.string()));
 }
 
 }  // namespace flotilla::client

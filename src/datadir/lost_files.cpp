@@ -87,11 +87,15 @@ DataDir::Losses DataDir::check() const {
 }
 
 /// A deleted file keeps its space while it is open, so a full disk has no room for the copy. Without other members, the
-/// open file is the only one with the data. /var/tmp is often on another disk, and survives a reboot.
+/// open file is the only one with the data. /var/tmp is often on another disk, and survives a reboot. A service or a
+/// container loses its own /var/tmp when it ends, so its package names a lasting place in FLOTILLA_RESCUE_DIR.
 bool DataDir::save_elsewhere(const Error& why) {
   if (store().applied().configuration.has_other_voters(identity().node_id)) return false;
   if (saved_elsewhere_) return true;
-  for (std::string directory : {"/var/tmp/flotilla-XXXXXX", "/tmp/flotilla-XXXXXX"}) {
+  const char* const lasting = std::getenv("FLOTILLA_RESCUE_DIR");
+  for (const char* const parent : {lasting, "/var/tmp", "/tmp"}) {
+    if (parent == nullptr || *parent == '\0') continue;
+    std::string directory = fmt::format("{}/flotilla-XXXXXX", parent);
     if (::mkdtemp(directory.data()) == nullptr) continue;
     if (!store().backup(directory + "/backup", identity().cluster_id, 0)) {
       ::rmdir(directory.c_str());

@@ -15,6 +15,7 @@
 #include "db/queries/live_queries.hpp"
 #include "db/queries/repeated_calls.hpp"
 #include "db/queries/waiting_calls.hpp"
+#include "db/tokens/callers.hpp"
 #include "db/unsent_backup.hpp"
 #include "flotilla/client.hpp"
 #include "flotilla/detail/abandoned_calls.hpp"
@@ -203,6 +204,10 @@ Result<detail::LiveQuery> DB::live_query(std::string_view name, std::vector<Byte
 Result<model::Functions> model::functions_of(DB& db, const detail::Caller& caller) {
   detail::DbImpl* const impl = detail::DbAccess::impl_of(db);
   return impl != nullptr ? impl->queries().describe(caller) : fail(moved_from());
+}
+
+std::shared_ptr<const member::AgreedTime> detail::agreed_time_of(DB& db) {
+  return DbAccess::impl_of(db)->agreed_time();
 }
 
 bool detail::is_confirmed(DB& db, const SeenState& seen) {

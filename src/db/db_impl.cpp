@@ -23,6 +23,7 @@
 #include "base/output.hpp"
 #include "base/printable.hpp"
 #include "datadir/interruption.hpp"
+#include "datadir/test_copy.hpp"
 #include "db/clients/client_session.hpp"
 #include "db/consumers/event_reads.hpp"
 #include "db/open/memory_limit.hpp"
@@ -34,6 +35,7 @@
 #include "db/queries/waiting_calls.hpp"
 #include "db/threads/replay_thread.hpp"
 #include "db/tokens/callers.hpp"
+#include "db/tokens/expiring_tokens.hpp"
 #include "db/unsent_backup.hpp"
 #include "files/pinned_file.hpp"
 #include "flotilla/detail/cause.hpp"
@@ -115,6 +117,7 @@ Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& co
   std::error_code code;
   options.data_dir = std::filesystem::absolute(options.data_dir, code);  // the process may change its directory
   if (code) return fail(Errc::io_error, fmt::format("cannot find the current directory: {}", code.message()));
+  datadir::isolate_test_copy(files::posix_file_system(), options);
   if (auto valid = commands.check(); !valid) return fail(valid.error());
   for (const std::string& name : commands.replaced()) {
     log_line(options.log_sink, LogLevel::warning, "command '{}' was registered twice; the last one is used", name);
@@ -236,6 +239,7 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
                               .end_process = [&options](const Error& why) { end_process(options.log_sink, why); }});
   });
   if (!secrets_.expired()) watch_credentials();
+  if (declarations_.has_tokens) watch_tokens(std::chrono::seconds(1));
   return started;
 }
 
@@ -259,6 +263,21 @@ void DbImpl::watch_credentials() {
   later(std::chrono::seconds(1), [this] {
     if (const auto secrets = secrets_.lock()) secrets->current();
     watch_credentials();
+  });
+}
+
+void DbImpl::watch_tokens(Duration pause) {
+  later(pause, [this] {
+    threads_->apply.post([this] {
+      const auto begun = std::chrono::steady_clock::now();
+      auto found = db::find_expiring_tokens(member_->storage().store(), agreed_time()->now().earliest);
+      // Commands wait meanwhile, so the searches of very many tokens are rarer.
+      const auto pause_after =
+          std::min<Duration>(1000 * (std::chrono::steady_clock::now() - begun), std::chrono::minutes(1));
+      watch_tokens(std::max<Duration>(std::chrono::seconds(2), pause_after));
+      const std::lock_guard lock(tokens_mutex_);
+      expiring_tokens_ = std::move(found);
+    });
   });
 }
 
@@ -407,6 +426,11 @@ Status DbImpl::status() const {
     const std::lock_guard lock(last_mutex_);
     status = last_ ? last_->status : member_->status();
   }
+  {
+    const std::lock_guard lock(tokens_mutex_);
+    status.expiring_tokens = expiring_tokens_;
+  }
+  stop_notice_.report(status);
   add_memory(status);
   if (follows_0_1_ && status.refusing) as_in_0_1(*status.refusing);
   if (follows_0_1_ && !status.next_members.empty()) status.members = status.next_members;

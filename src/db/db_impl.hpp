@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "base/fork.hpp"
+#include "db/clients/stop_notice.hpp"
 #include "db/open/preload.hpp"
 #include "db/queries/queries.hpp"
 #include "db/threads/job_queue.hpp"
@@ -46,6 +47,7 @@ class DbImpl {
   Result<ReadTxn> read_local();
   /// Returns the log time of the newest applied entry, or 0 if the member no longer works.
   std::uint64_t applied_time();
+  std::shared_ptr<const member::AgreedTime> agreed_time() const { return member_->agreed_time(); }
   /// See flotilla/detail/confirmation.hpp.
   bool is_confirmed(const DigestAt& seen) { return !refuse() && member_->is_confirmed(seen); }
   void when_confirmed(const DigestAt& seen, std::function<void(Result<void>)> done, const CallOptions& call);
@@ -83,6 +85,7 @@ class DbImpl {
   std::vector<Recent> history() const;
   bool is_leader() const { return !forked() && member_->is_leader(); }
   std::optional<MemberInfo> leader() const { return forked() ? std::nullopt : member_->leader(); }
+  db::StopNotice& stop_notice() { return stop_notice_; }
   DB& pinned() { return pinned_; }
   StreamMux& streams() { return *streams_; }
   const Options& options() const { return member_->options(); }
@@ -134,6 +137,7 @@ class DbImpl {
   void command_for(const CallOptions& call, std::string_view name, std::span<const std::string_view> args,
                    member::Done done, std::uint64_t until);
   void watch_credentials();
+  void watch_tokens(Duration pause);
   void transfer_leadership();
   void finish_calls(const Error& why);
   void fail_stop(const Error& error);
@@ -157,11 +161,14 @@ class DbImpl {
   std::shared_ptr<db::RepeatedCalls> repeated_calls_;
   std::shared_ptr<db::WaitingCalls> waiting_calls_;
   std::optional<StreamMux> streams_;
+  db::StopNotice stop_notice_;
   std::atomic<bool> follows_0_1_ = false;
   std::mutex close_mutex_;
   bool closed_ = false;                       // guarded by close_mutex_
   mutable std::mutex last_mutex_;             // keeps status() and metrics() from running during Member::close()
   std::optional<member::Member::Last> last_;  // set by close(); guarded by last_mutex_
+  mutable std::mutex tokens_mutex_;
+  std::vector<Status::ExpiringToken> expiring_tokens_;  // guarded by tokens_mutex_
 };
 
 struct DbAccess {

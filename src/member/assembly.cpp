@@ -8,10 +8,12 @@
 
 namespace flotilla::member {
 
-Assembly::Assembly(const Options& options, Platform platform, datadir::DataDir& data_dir, Calls& calls, Address address)
+Assembly::Assembly(const Options& options, Platform platform, datadir::DataDir& data_dir, Calls& calls,
+                   AgreedTime& agreed_time, Address address)
     : platform_(std::move(platform)),
       address_(std::move(address)),
       calls_(calls),
+      agreed_time_(agreed_time),
       context_{options,
                platform_,
                data_dir,
@@ -170,6 +172,7 @@ void Assembly::tick() {
   discovery_.tick();
   applying_.tick();
   leading_.tick(reporting_.readiness().has_caught_up());
+  agreed_time_.set(leading_.timekeeper().agreed_time(context_.data_dir.store().applied_time()));
   faults_.tick();  // before storage, so that wrong data gets no checkpoint
   if (driver_.has_stopped()) return;
   storage_.tick(faults_.trouble());

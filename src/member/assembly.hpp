@@ -48,8 +48,9 @@ class Rest {
 /// Thread: loop, unless a function says otherwise.
 class Assembly {
  public:
-  /// `data_dir` and `calls` outlive the assembly. Other members reach this one at `address`, which is empty without a port.
-  Assembly(const Options& options, Platform platform, datadir::DataDir& data_dir, Calls& calls, Address address);
+  /// `data_dir`, `calls` and `agreed_time` outlive the assembly. Other members reach this one at `address`, which is empty without a port.
+  Assembly(const Options& options, Platform platform, datadir::DataDir& data_dir, Calls& calls, AgreedTime& agreed_time,
+           Address address);
   ~Assembly();
 
   void start();
@@ -95,6 +96,7 @@ class Assembly {
   const Platform platform_;
   const Address address_;
   Calls& calls_;
+  AgreedTime& agreed_time_;
   Peers peers_;
   const Context context_;
 

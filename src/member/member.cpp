@@ -9,6 +9,7 @@
 #include "base/command_label.hpp"
 #include "base/log_sink.hpp"
 #include "datadir/data_dir.hpp"
+#include "datadir/journal_run.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "net/wire/address.hpp"
 #include "state/migration/steps.hpp"
@@ -70,7 +71,7 @@ Result<void> Member::start(const Platform& platform) {
       platform.loop, platform.apply, platform.feed, data_dir_.store(), [this] { return assembly_->cluster_id(); },
       [this](auto done) { barrier(std::move(done), {}); }, options_.durability != Durability::every_commit,
       options_.log_sink);
-  assembly_ = std::make_unique<Assembly>(options_, platform, data_dir_, calls_, std::move(address));
+  assembly_ = std::make_unique<Assembly>(options_, platform, data_dir_, calls_, *agreed_time_, std::move(address));
   calls_.blocked()->send_with([this] { assembly_->requests().send(); });
   assembly_->start();
   return {};
@@ -250,7 +251,9 @@ void Member::backup(std::filesystem::path path, std::function<void(Result<void>)
       return then(fail(Errc::not_found, "this member has no data yet, so no backup was made. Back up another member"));
     }
     bulk_->post([this, path, cancelled, then = std::move(then), cluster_id = data_dir_.identity().cluster_id] {
-      then(data_dir_.store().backup(path, cluster_id, options_.disk_reserve_bytes, cancelled));
+      then(datadir::reserve_for_optional_work(data_dir_.journal(), options_).and_then([&](std::uint64_t reserve) {
+        return data_dir_.store().backup(path, cluster_id, reserve, cancelled);
+      }));
     });
   });
 }

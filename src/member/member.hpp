@@ -87,6 +87,7 @@ class Member {
   }
   [[nodiscard]] Result<ReadTxn> read() { return data_dir_.store().read(); }
   std::uint64_t applied_time() const { return data_dir_.store().applied_time(); }
+  std::shared_ptr<const AgreedTime> agreed_time() const { return agreed_time_; }
 
   /// See Applier::read_at().
   void read_at(Index index, std::function<void(Result<ReadTxn>)> done) { assembly_->read_at(index, std::move(done)); }
@@ -130,6 +131,7 @@ class Member {
   std::mutex closing_mutex_;  // keeps close() from releasing the store while complete_step() reads it
   bool is_closed_ = false;    // guarded by closing_mutex_
   Calls calls_;
+  const std::shared_ptr<AgreedTime> agreed_time_ = std::make_shared<AgreedTime>();
   std::atomic<std::size_t> barriers_ = 0;  ///< number of barriers that wait
   Loop* loop_ = nullptr;
   Executor* bulk_ = nullptr;

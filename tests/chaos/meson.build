@@ -33,6 +33,10 @@ if not sanitized  # a sanitizer must be the first library of a process
     env: {'TEST_APT': 'redis-server redis-tools'})
   test('cli_schema', find_program('../cli/schema_test.py'), args: [flotilla_program, declared_tables], depends: chaos_clock,
        env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'process', timeout: 180)
+  test('cli_token_expiry', find_program('../cli/token_expiry_test.py'), args: [flotilla_program, chaos_clock], suite: 'process',
+    env: {'PYTHONDONTWRITEBYTECODE': '1'}, timeout: 180)
+  test('runbooks', find_program('../docs/runbooks.py'), args: [flotilla_program, chaos_clock], suite: ['system', 'release'],
+    env: {'PYTHONDONTWRITEBYTECODE': '1'}, timeout: 600, priority: 1)
   test('cli_time_ahead', find_program('../cli/time_ahead_test.py'), args: fatal_commands, depends: chaos_clock, suite: 'process',
     env: {'PYTHONDONTWRITEBYTECODE': '1'}, timeout: 180)
 endif

@@ -8,6 +8,8 @@ test('cli_text', executable('test_cli_text', 'quorum_test.cpp', 'text_test.cpp',
 test('cli_repairs', find_program('repairs_test.py'), args: flotilla_program, suite: 'process', timeout: 120, priority: 2)
 test('cli_rescue', find_program('rescue_test.py'), args: flotilla_program, suite: 'process', timeout: 120, priority: 2)
 test('cli_cluster', find_program('cluster_test.py'), args: flotilla_program, suite: 'process', timeout: 120, priority: 2)
+test('cli_stopping', find_program('stopping_test.py'), args: flotilla_program, env: {'PYTHONDONTWRITEBYTECODE': '1'},
+  suite: ['system', 'release'], timeout: 300)
 test('cli_usage', find_program('usage_test.py'), args: flotilla_program, suite: 'process', timeout: 120)
 # Sanitizers need more address space than these tests allow.
 other_lmdb = shared_module('other_lmdb', 'other_lmdb.cpp', build_by_default: false,

@@ -96,6 +96,7 @@ def metrics() -> str:
     remarks = {"gauge": "", "counter": "", "consumers": " It has the label `consumer`.",
                "begin_summary": " It is a summary with the label `stage`.",
                "call_times": " It is a summary with the labels `kind` and `name`.",
+               "problems": " It has the labels `kind` and `member`.",
                "call_failures": " It has the labels `kind` and `name`."}
     found = re.findall(rf'\.({"|".join(remarks)})\((?:status,\s*)?"(flotilla_\w+)",((?:\s*{STRING})+)', source)
     rows = {name: "".join(re.findall(STRING, text)) + remarks[kind] for kind, name, text, _ in found}

@@ -7,6 +7,8 @@ test('scarce_memory', find_program('scarce_memory.py'), args: flotilla_program, 
 test('client_limits', find_program('limits.py'), args: flotilla_program, suite: ['system', 'release'], timeout: 180, priority: 1)
 test('monitoring', find_program('monitoring.py'), args: [flotilla_program, meson.project_source_root()], suite: ['system', 'release'],
   env: {'TEST_APT': 'prometheus'})
+test('alerts', find_program('alerts_test.py'), args: flotilla_program, suite: ['system', 'release'], timeout: 300,
+  env: {'PYTHONDONTWRITEBYTECODE': '1', 'TEST_APT': 'prometheus'})
 test('watchers', executable('test_watchers', 'watchers_test.cpp', dependencies: [catalog_dep, boost_dep, json_dep, test_dep],
   include_directories: include_directories('..')), env: program, depends: flotilla_program, suite: ['system', 'release'], timeout: 60)
 # In a browser. Nothing else runs beside it, because the page must notice silence within seconds.

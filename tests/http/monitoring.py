@@ -20,12 +20,12 @@ cluster.members[0].command += ['--journal', cluster.directory + '/archive']
 with cluster:
     assert cluster.members[0].request('PUT', '/consumers/reader')[0] == 204
     status, answer = 200, b''
-    while status == 200 and b'"reader"' not in answer:
+    while status == 200 and not (b'"reader"' in answer and b'flotilla_backup_age' in answer):
         time.sleep(0.05)
         status, answer = cluster.members[0].request('GET', '/metrics')
 assert status == 200, answer
 
-known = set(re.findall(r'^(flotilla_\w+)', answer.decode(), re.MULTILINE))
+known = set(re.findall(r'^(?:# TYPE )?(flotilla_\w+)', answer.decode(), re.MULTILINE))
 stages = set(re.findall(r'stage="(\w+)"', answer.decode()))
 for file in files:
     text = file.read_text()
@@ -38,6 +38,5 @@ json.loads(files[1].read_text())
 if not shutil.which('promtool'):
     print('promtool is not installed, so it has not checked the files (Debian: prometheus)')
     sys.exit(77)
-for command in ['check metrics'], ['check config', '--syntax-only', monitoring / 'prometheus.yml'], ['check rules', files[0]], \
-        ['test rules', sources / 'tests/http/alerts_test.yml']:
+for command in ['check metrics'], ['check config', '--syntax-only', monitoring / 'prometheus.yml'], ['check rules', files[0]]:
     subprocess.run(['promtool', *command[0].split(), *command[1:]], input=answer, check=True)

@@ -119,6 +119,7 @@ std::vector<Request> all_requests(const Address& address) {
       {Ask::change, body(services::encode(services::Change::remove(NodeId{7}))), admin},
       {Ask::compact, "", admin},
       {Ask::checkpoint, "", admin},
+      {Ask::announce_stop, std::string(1, '\0'), admin},
       {Ask::backup, "", admin},
       {Ask::content, std::string(8, '\0'), admin},
       {Ask::relay, body(address), {}},

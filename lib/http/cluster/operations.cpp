@@ -1,10 +1,12 @@
 // What an operator or a program that watches members asks: /status, /metrics, /healthz, /readyz.
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "flotilla/health.hpp"
 #include "flotilla/json.hpp"
 #include "http/exchange/exchange.hpp"
 
@@ -44,6 +46,13 @@ class Exposition {
     for (const Status::Consumer& one : status.consumers)
       text_ += fmt::format("{}{{consumer={}}} {}\n", name, json(one.name), static_cast<std::uint64_t>(value_of(one)));
   }
+  /// Has one line for each kind and member, whose value counts the problems.
+  void problems(std::string_view name, std::string_view help, const std::vector<Problem>& found) {
+    std::map<std::string, unsigned> counts;
+    for (const Problem& one : found) ++counts[fmt::format("kind={},member={}", json(one.kind), json(one.member))];
+    head(name, "gauge", help);
+    for (const auto& [labels, count] : counts) text_ += fmt::format("{}{{{}}} {}\n", name, labels, count);
+  }
   std::string take() { return std::move(text_); }
 
  private:
@@ -71,6 +80,26 @@ class Exposition {
 /// Empty if the member can serve clients, and can stand in for another one.
 std::string why_not_ready(const Status& status) {
   return status.fault ? status.fault->message() : status.not_ready;
+}
+
+/// What `flotilla status` would say if it asked this member. The rules in docs/monitoring/alerts.yml build on it.
+std::string verdict_metrics(const Health& health) {
+  Exposition out;
+  out.gauge("flotilla_condition", "The verdict of the status: 0 healthy, 1 degraded, 2 unavailable.",
+            static_cast<std::uint64_t>(health.condition));
+  out.gauge("flotilla_voters", "Voters of the cluster.", health.voters);
+  out.gauge("flotilla_voters_working", "Voters that work.", health.working);
+  out.gauge("flotilla_may_fail", "How many more voters may fail.", health.may_fail);
+  out.problems("flotilla_problem", "Problems that the status reports.", health.problems);
+  out.problems("flotilla_note", "Notes of the status, which do not affect its verdict.", health.notes);
+  return out.take();
+}
+
+/// An idle database needs no new backup, so the age counts only while the archive has later entries.
+std::uint64_t backup_age_seconds(const Status& status, const Status::Journal& journal) {
+  if (journal.last_index <= journal.backup_index) return 0;
+  const auto now = std::chrono::system_clock::now().time_since_epoch() - status.clock_ahead;
+  return static_cast<std::uint64_t>(std::max<std::int64_t>((now - journal.backup_time) / std::chrono::seconds(1), 0));
 }
 
 std::string prometheus(const Status& status, const Metrics& metrics) {
@@ -137,6 +166,11 @@ std::string prometheus(const Status& status, const Metrics& metrics) {
             journal.spool_bytes);
   out.gauge("flotilla_journal_unrestorable", "Whether no backup leads to the newest entry of the archive.",
             status.journal && !journal.first_index);
+  if (journal.backup_index) {
+    out.gauge("flotilla_backup_age_seconds",
+              "Age of this member's newest backup in the archive; 0 if it has all entries.",
+              backup_age_seconds(status, journal));
+  }
   out.consumers(status, "flotilla_consumer_behind_entries",
                 "Entries after the last one that a consumer has acknowledged.",
                 [&](const auto& one) { return std::max(status.applied_index, one.position) - one.position; });
@@ -208,6 +242,9 @@ asio::awaitable<void> answer_probe(Exchange& exchange) {
 asio::awaitable<void> answer_metrics(Exchange& exchange) {
   if (const auto wrong = exchange.check_parameters("")) co_return co_await exchange.send(*wrong);
   std::string text = prometheus(exchange.db.status(), exchange.db.metrics());
+  // If the verdict takes too long, the other metrics must still arrive within the usual timeout of a scrape.
+  const std::shared_ptr<const Health> health = co_await observe_health(exchange, std::chrono::seconds(8));
+  if (health) text += verdict_metrics(*health);
   co_await exchange.send(beast::status::ok, "text/plain; version=0.0.4", std::move(text));
 }
 

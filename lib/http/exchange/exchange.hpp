@@ -24,6 +24,10 @@
 #include "http/exchange/routes.hpp"
 #include "http/request/text.hpp"
 
+namespace flotilla {
+struct Health;
+}
+
 namespace flotilla::http {
 
 namespace asio = boost::asio;
@@ -197,6 +201,9 @@ asio::awaitable<void> answer_page_events(Exchange& exchange);
 asio::awaitable<void> answer_page_calls(Exchange& exchange);
 asio::awaitable<void> answer_page_timers(Exchange& exchange);
 asio::awaitable<void> answer_page_tables(Exchange& exchange);
+
+/// Returns the verdict that the status page would show now, or nullptr if asking the members takes longer than `patience`.
+asio::awaitable<std::shared_ptr<const Health>> observe_health(Exchange& exchange, std::chrono::seconds patience);
 
 /// Sends what changes, until the client goes.
 asio::awaitable<void> watch(Exchange& exchange);

@@ -153,7 +153,7 @@ void Observer::look() {
   const std::lock_guard lock(mutex_);
   samples_.push_back(std::move(newest));
   if (samples_.size() > samples_max) samples_.pop_front();
-  newest_ = {newest_.number + 1, std::move(message)};
+  newest_ = {newest_.number + 1, std::move(message), std::make_shared<const Health>(result.health)};
 }
 
 void Observer::tell(std::int64_t time_ms, std::string kind, std::string text, std::string mark) {
@@ -273,6 +273,17 @@ std::string Observer::history() const {
   std::string all = "[";
   for (const std::string& sample : samples_) all += (all.size() > 1 ? "," : "") + sample;
   return all + "]";
+}
+
+asio::awaitable<std::shared_ptr<const Health>> observe_health(Exchange& exchange, std::chrono::seconds patience) {
+  const std::shared_ptr<const Observer> observer = exchange.page.observe(exchange.db);
+  const auto deadline = std::chrono::steady_clock::now() + patience;
+  asio::steady_timer pause(exchange.client.get_executor());
+  while (!observer->newest().health && std::chrono::steady_clock::now() < deadline) {
+    pause.expires_after(std::chrono::milliseconds(10));
+    co_await pause.async_wait(use_awaitable);
+  }
+  co_return observer->newest().health;
 }
 
 asio::awaitable<void> answer_page_events(Exchange& exchange) {

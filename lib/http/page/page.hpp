@@ -30,6 +30,7 @@ class Observer {
   struct Message {
     std::uint64_t number = 0;
     std::string status;
+    std::shared_ptr<const Health> health = {};
   };
   Message newest() const;
   /// A JSON array with the samples of the last ten minutes.

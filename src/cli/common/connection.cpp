@@ -86,6 +86,7 @@ ClientOptions client_options(const ConnectionWords& words) {
   options.authority_file = words.authority;
   options.cluster_id = words.cluster_id;
   options.token = words.token;
+  options.token_file = words.token_file;
   options.server_names = words.server_names;
   return options;
 }

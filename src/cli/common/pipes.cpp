@@ -61,11 +61,18 @@ Result<std::string> seekable(const std::string& path) {
   const auto pipe = OpenFile::open(path, "re");
   if (!pipe) return fail(pipe.error());
   const char* const variable = std::getenv("TMPDIR");
-  std::string name =
-      fmt::format("{}/flotilla-XXXXXX", variable != nullptr && *variable != '\0' ? variable : "/var/tmp");
+  const bool is_chosen = variable != nullptr && *variable != '\0';
+  // In a container, often only /tmp can be written.
+  const char* const directory = is_chosen ? variable : ::access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp";
+  std::string name = fmt::format("{}/flotilla-XXXXXX", directory);
   const int descriptor = ::mkstemp(name.data());
+  if (descriptor < 0) {
+    return fail(Errc::io_error, fmt::format("the input needs a temporary copy, but no file can be created in {}: {}. "
+                                            "Set TMPDIR to a directory with room for the whole input",
+                                            directory, std::generic_category().message(errno)));
+  }
   const auto copy = OpenFile::open(name, "r+e");
-  if (descriptor >= 0) ::unlink(name.c_str());
+  ::unlink(name.c_str());
   std::string buffer(std::size_t{1} << 20, '\0');
   for (Result<std::size_t> count = 1; *count > 0;) {
     if (!(count = pipe->read(buffer))) return fail(count.error());

@@ -70,6 +70,7 @@ void add_secret(Program& program);
 void add_log(Program& program);
 void add_serve(Program& program);
 void add_status(Program& program);
+void add_may_stop(Program& program);
 void add_top(Program& program);
 void add_compare(Program& program);
 void add_members(Program& program);

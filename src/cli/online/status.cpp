@@ -31,7 +31,7 @@ makes the cluster degraded.
 --wait ends when all members are up, connected and ready, and have applied the commands up to that moment, and no change
 of the voters is unfinished. It may print earlier states before the final one. It waits for a member that has yet to join only if -c names it and it answers.
 
-JSON has the names condition, summary, voters, working, needed, may_fail, cluster_id, leader, problems and notes (what, next), steps and members. Each
+JSON has the names condition, summary, voters, working, needed, may_fail, cluster_id, leader, problems and notes (what, next, kind, member), steps and members. Each
 member has address, node_id, voter, works, behind, and status and metrics as in flotilla/status.hpp and
 flotilla/metrics.hpp. What is not known is null.
 
@@ -138,7 +138,10 @@ std::string json_of(const Survey::Result& survey) {
                    {"metrics", metrics == nullptr ? "null" : to_json(*metrics)}});
   };
   const auto problem = [](const Problem& one) {
-    return object({{"what", json_text(one.what)}, {"next", json_text(one.next)}});
+    return object({{"what", json_text(one.what)},
+                   {"next", json_text(one.next)},
+                   {"kind", json_text(one.kind)},
+                   {"member", one.member.empty() ? "null" : json_text(one.member)}});
   };
   const Health& health = survey.health;
   return object({{"condition", json_text(to_string(health.condition))},

@@ -20,6 +20,7 @@
 #include "cli/common/values.hpp"
 #include "cli/serve/config_file.hpp"
 #include "cli/serve/log_output.hpp"
+#include "cli/serve/service_manager.hpp"
 #include "cli/serve/settings.hpp"
 #include "datadir/directory_lock.hpp"
 #include "datadir/layout.hpp"
@@ -28,6 +29,7 @@
 #include "flotilla/redis.hpp"
 #include "flotilla/routes.hpp"
 #include "net/wire/address.hpp"
+#include "repair/test_copy.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -67,6 +69,7 @@ struct ServeWords {
   std::vector<std::string> cluster;
   std::vector<std::string> join;
   bool learner = false;
+  bool test_copy = false;
   std::string secret;
   std::string certificate;
   std::string key;
@@ -253,9 +256,11 @@ void log_steps(const Status& status) {
 
 /// Returns when a signal of `end` arrives, or the member has stopped.
 void wait_for_end(DB& db, const sigset_t& end) {
+  ServiceManager manager;
   for (bool was_ready = false; !arrives(end, std::chrono::seconds(1));) {
     const Status status = db.status();
     if (status.fault) return;
+    manager.report(status);
     // Before that, the member may lack the entries of steps that are done.
     if (status.not_ready.empty() && !std::exchange(was_ready, true)) log_steps(status);
   }
@@ -265,8 +270,10 @@ void wait_for_end(DB& db, const sigset_t& end) {
 /// first, or the member has stopped. The signal is left for wait_for_end().
 Result<std::shared_ptr<void>> start_services(DB& db, const detail::StartServices& start, const sigset_t& end) {
   constexpr std::chrono::milliseconds pause{20};
+  ServiceManager manager;
   while (!db.status().not_ready.empty() || !db.wait_ready(1, {.timeout = 50 * pause})) {
     if (is_pending(end) || db.status().fault) return nullptr;
+    if (const Status status = db.status(); !status.not_ready.empty()) manager.report(status);
     std::this_thread::sleep_for(pause);
   }
   try {
@@ -300,6 +307,8 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   if (!token) return end_with(token.error());
   const auto password = read_client_secret(words, words.redis_password, "password");
   if (!password) return end_with(password.error());
+  if (const auto made = words.test_copy ? repair::make_test_copy(words.directory) : Result<void>(); !made)
+    return end_with(made.error());
   allow_files(words.connections + 512);
   Options options = options_of(words);
   for (const std::string& warning : words.settings.apply(options)) log_to_stderr(LogLevel::warning, warning);
@@ -403,6 +412,8 @@ void add_serve(Program& program) {
            check_address);
   add_list(verb, "--join", words.join, "the addresses of some members of the cluster that this member joins",
            check_address);
+  verb.add_flag("--test-copy", words.test_copy,
+                "DIR is a copy of a one-member database: from now on, ignore --journal, --cluster and --join there");
   verb.add_flag("--learner", words.learner, "with --join: hold all data, but do not vote until `flotilla promote`");
   add_cluster_id(verb, words.cluster_id, "belong to no other cluster than this one; see Options::cluster_id");
   text("--secret", words.secret, "FILE", "the secret of the cluster, which `flotilla secret` makes");

@@ -394,6 +394,7 @@ void ClientSession::serve(const Request& request, Ask ask, Decoder& in) {
     case Ask::change: change(request, in); break;
     case Ask::compact: db_.compact(done); break;
     case Ask::checkpoint: db_.checkpoint(done); break;
+    case Ask::announce_stop: done(db_.stop_notice().set(static_cast<client::StopIntent>(in.u8()))); break;
     case Ask::subscribe: subscribe(request, in); break;
     case Ask::backup: backup(request, in.done() ? Consistency::local : static_cast<Consistency>(in.u8())); break;
     case Ask::content: summarize(request, Index{in.u64()}); break;

@@ -19,10 +19,20 @@
 namespace flotilla {
 namespace {
 
-/// The time against which reads check expiry. Log time stands still on a partitioned member, so the clock counts too.
-LogTime time_for_reads(const ReadTxn& txn) {
-  const LogTime clock = std::chrono::floor<std::chrono::microseconds>(std::chrono::system_clock::now());
-  return std::max(clock, detail::applied_time(txn));
+using SharedTime = std::shared_ptr<const member::AgreedTime>;
+
+/// The time against which reads check expiry. The time of the log alone would stand still on a partitioned member.
+member::AgreedTime::Bounds time_for_reads(const SharedTime& time, const ReadTxn& txn) {
+  const auto [earliest, latest] = time ? time->now() : member::AgreedTime::Bounds();
+  const LogTime applied = detail::applied_time(txn);
+  return {std::max(earliest, applied), std::max(latest, applied)};
+}
+
+/// Unlike a refusal, this error makes clients keep their token and try another member.
+Error expiry_in_doubt() {
+  return {Errc::no_leader,
+          "this member cannot tell whether the token has expired, because no majority confirms its clock. Try another "
+          "member, or try again later"};
 }
 
 state::TokenLookup lookup_in(const Table& tokens) {
@@ -32,25 +42,25 @@ state::TokenLookup lookup_in(const Table& tokens) {
 /// nullopt if this member does not know the secret, which may only mean that it lags behind.
 using FoundHolder = std::optional<Result<detail::Caller>>;
 
-FoundHolder holder_of_token(const ReadTxn& txn, std::string_view name, std::string_view hash) {
+FoundHolder holder_of_token(const SharedTime& time, const ReadTxn& txn, std::string_view name, std::string_view hash) {
   const Table tokens = txn.table(state::tokens_table);
   const auto token = state::decode_token(tokens.get(name)).value_or(state::StoredToken());
   for (const state::TokenSecret& secret : token.secrets) {
     if (secret.hash != hash) continue;
-    return detail::Callers::make(name, token.id, secret.id());
+    return detail::Callers::make(name, token.id, secret.id(), LogTime::max(), time);
   }
   if (state::has_expired_recently(Decoder(hash).u64(), lookup_in(tokens))) return fail(state::expired_token());
   return std::nullopt;
 }
 
-FoundHolder holder_of_sign_in(const ReadTxn& txn, const client::SignInText& text) {
-  if (text.end <= time_for_reads(txn)) return fail(state::expired_sign_in());
+FoundHolder holder_of_sign_in(const SharedTime& time, const ReadTxn& txn, const client::SignInText& text) {
+  if (text.end <= time_for_reads(time, txn).earliest) return fail(state::expired_sign_in());
   const std::string name = state::caller_name(text.issuer, text.user);
   const std::string hash = net::sha256(text.digits);
   const std::uint64_t id = Decoder(hash).u64();
   const auto stored = state::decode_sign_in(txn.table(state::tokens_table).get(state::sign_in_key(name, id)));
   if (!stored || stored->hash != hash || stored->end != text.end) return std::nullopt;
-  return detail::Callers::make(name, stored->issuer_id, id, stored->end);
+  return detail::Callers::make(name, stored->issuer_id, id, stored->end, time);
 }
 
 FoundHolder holder_of(DB& db, std::string_view token) {
@@ -59,7 +69,9 @@ FoundHolder holder_of(DB& db, std::string_view token) {
   if (!name && !text) return fail(state::unknown_token());
   const ReadResult txn = db.read();
   if (!txn) return fail(txn.error());
-  FoundHolder found = name ? holder_of_token(*txn, *name, net::sha256(token)) : holder_of_sign_in(*txn, *text);
+  const SharedTime time = detail::agreed_time_of(db);
+  FoundHolder found =
+      name ? holder_of_token(time, *txn, *name, net::sha256(token)) : holder_of_sign_in(time, *txn, *text);
   if (txn->error()) return fail(*txn->error());
   if (!found || !*found) return found;
   return detail::Callers::token_of(**found, *txn).map([&](const state::StoredToken&) { return **found; });
@@ -67,18 +79,23 @@ FoundHolder holder_of(DB& db, std::string_view token) {
 
 }  // namespace
 
-detail::Caller detail::Callers::make(std::string_view name, std::uint64_t id, std::uint64_t secret, LogTime end) {
+detail::Caller detail::Callers::make(std::string_view name, std::uint64_t id, std::uint64_t secret, LogTime end,
+                                     SharedTime time) {
   Caller caller;
-  caller.token_ = std::make_shared<const Held>(Held{{std::string(name), id, secret}, end});
+  caller.token_ = std::make_shared<const Held>(Held{{std::string(name), id, secret}, end, std::move(time)});
   return caller;
 }
 
 Result<state::StoredToken> detail::Callers::token_of(const Caller& caller, const ReadTxn& txn) {
   const auto& held = static_cast<const Held&>(*caller.token_);
-  const LogTime now = time_for_reads(txn);
-  if (held.end <= now) return fail(state::expired_sign_in());
   const Table tokens = txn.table(state::tokens_table);
-  auto token = state::token_of({.name = held.name, .id = held.id, .secret = held.secret}, lookup_in(tokens), now);
+  const auto token_at = [&](LogTime time) -> Result<state::StoredToken> {
+    if (held.end <= time) return fail(state::expired_sign_in());
+    return state::token_of({.name = held.name, .id = held.id, .secret = held.secret}, lookup_in(tokens), time);
+  };
+  const member::AgreedTime::Bounds now = time_for_reads(held.time, txn);
+  auto token = token_at(now.earliest);
+  if (token && now.latest > now.earliest && !token_at(now.latest)) token = fail(expiry_in_doubt());
   if (txn.error()) return fail(*txn.error());
   return token;
 }

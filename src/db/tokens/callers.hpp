@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -10,19 +11,30 @@
 
 #include "flotilla/caller.hpp"
 #include "flotilla/detail/declaration.hpp"
+#include "member/leader/agreed_time.hpp"
 #include "state/access/token_rows.hpp"
+
+namespace flotilla {
+class DB;
+}
 
 namespace flotilla::detail {
 
+/// Requires: `db` was not moved from.
+std::shared_ptr<const member::AgreedTime> agreed_time_of(DB& db);
+
 struct Callers {
-  /// `end` is the expiry of a sign-in. A token keeps the default.
-  static Caller make(std::string_view name, std::uint64_t id, std::uint64_t secret, LogTime end = LogTime::max());
+  /// `end` is the expiry of a sign-in. `time` is that of the member which has authenticated the caller. Without it, only
+  /// the time of the log counts.
+  static Caller make(std::string_view name, std::uint64_t id, std::uint64_t secret, LogTime end = LogTime::max(),
+                     std::shared_ptr<const member::AgreedTime> time = {});
   /// Callers with the same identity have the same name and rights in every transaction.
   static std::tuple<std::string_view, std::uint64_t, std::uint64_t> identity_of(const Caller& caller) {
     if (!caller.token_) return {};
     return {caller.token_->name, caller.token_->id, caller.token_->secret};
   }
-  /// Returns the caller's token, if it is valid. Requires: the caller has a name.
+  /// Returns the caller's token, if it is valid. Fails with no_leader if this member cannot tell whether it has expired.
+  /// Requires: the caller has a name.
   static Result<state::StoredToken> token_of(const Caller& caller, const ReadTxn& txn);
 
   /// Returns the caller as the log entry of this command names it. Fails early if applying the entry would refuse the
@@ -37,6 +49,7 @@ struct Callers {
   /// What each Caller with a name points to.
   struct Held : Caller::Token {
     LogTime end;
+    std::shared_ptr<const member::AgreedTime> time;
   };
 };
 

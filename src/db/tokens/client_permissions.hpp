@@ -33,6 +33,7 @@ inline detail::Permission permission_for(client::Ask ask) {
     case change: return {administer, "change the members or the leader"};
     case compact: return {administer, "compact the database"};
     case checkpoint: return {administer, "take a checkpoint"};
+    case announce_stop: return {administer, "announce that a member stops"};
     case backup: return {administer, "make a backup"};
     case content: return {administer, "compare the data"};
     case relay: return {administer, "use a member as a relay"};

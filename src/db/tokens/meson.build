@@ -1,1 +1,1 @@
-db_sources += files('callers.cpp', 'consumer_permissions.cpp', 'tokens.cpp', 'sign_ins.cpp')
+db_sources += files('callers.cpp', 'consumer_permissions.cpp', 'expiring_tokens.cpp', 'tokens.cpp', 'sign_ins.cpp')

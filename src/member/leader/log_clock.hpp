@@ -53,8 +53,11 @@ class LogClock {
   Duration ahead(Duration now) const;
   /// Returns how far the clock of `member` is ahead of the median; negative if it is behind.
   Duration deviation(NodeId member, Duration now) const;
-  /// Returns the median of the clocks; 0 if none is known.
-  std::uint64_t median(Duration now) const { return heard_.empty() ? 0 : clocks(now); }
+  /// Returns the median of the clocks that is closest to `preferred`; 0 if none is known.
+  std::uint64_t median(Duration now, std::uint64_t preferred = 0) const {
+    return heard_.empty() ? 0 : clocks(now, preferred);
+  }
+  bool knows(NodeId member) const { return heard_.contains(member); }
 
  private:
   /// A clock that showed `time` at `at` and runs on.

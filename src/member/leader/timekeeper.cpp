@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cmath>
 #include <utility>
+#include <vector>
 
 #include "base/log_sink.hpp"
 
@@ -101,6 +102,29 @@ Duration Timekeeper::ahead() const {
   FLOTILLA_ASSERT_ON(loop_);
   const bool is_in_use = core_.role() == Role::leader && term_ == core_.term();
   return is_in_use ? clock_.ahead(loop_.now()) : Duration{};
+}
+
+bool Timekeeper::knows_majority() const {
+  const std::vector<MemberInfo>& members = core_.configuration().members;
+  const auto is_known = [this](const MemberInfo& member) { return member.voter && clock_.knows(member.id); };
+  return 2 * std::ranges::count_if(members, is_known) > std::ranges::count_if(members, &MemberInfo::voter);
+}
+
+AgreedTime::Bounds Timekeeper::agreed_time(std::uint64_t applied_time) {
+  FLOTILLA_ASSERT_ON(loop_);
+  using std::chrono::microseconds;
+  const Duration now = loop_.now();
+  const auto passed = static_cast<std::uint64_t>((now - std::exchange(agreed_at_, now)) / microseconds(1));
+  agreed_ = std::max(agreed_ + passed, applied_time);
+  std::uint64_t unconfirmed = LogClock::plausible(wall_clock_());
+  if (core_.role() == Role::leader && term_ == core_.term()) {
+    agreed_ = clock_.time(now);
+    // The log follows a jump of the clocks only after a minute.
+    if (core_.configuration().has_other_voters(core_.id())) unconfirmed = clock_.median(now, agreed_);
+  } else if (knows_majority()) {
+    unconfirmed = agreed_ = clock_.median(now, agreed_);
+  }
+  return {LogTime(microseconds(agreed_)), LogTime(microseconds(std::max(agreed_, unconfirmed)))};
 }
 
 void Timekeeper::report(Status& status) const {

@@ -8,6 +8,7 @@
 #include "base/executor.hpp"
 #include "flotilla/options.hpp"
 #include "flotilla/status.hpp"
+#include "member/leader/agreed_time.hpp"
 #include "member/leader/log_clock.hpp"
 #include "raft/core.hpp"
 
@@ -32,10 +33,13 @@ class Timekeeper {
   /// See Status::clock_ahead.
   Duration deviation() const;
   void report(Status& status) const;
+  /// To be called with each tick. `applied_time` is that of the newest applied entry.
+  AgreedTime::Bounds agreed_time(std::uint64_t applied_time);
 
  private:
   void notice_pause(Duration now);
   void notice_jump(Duration now);
+  bool knows_majority() const;
   bool begins(bool& noticed, Duration span) const;
 
   const Loop& loop_;
@@ -52,7 +56,9 @@ class Timekeeper {
     Duration end{};
     std::uint64_t median = 0;  ///< at `end`, by the clocks that were heard before the pause
   };
-  Pause pause_;  ///< the last time that this process did not run
+  Pause pause_;               ///< the last time that this process did not run
+  std::uint64_t agreed_ = 0;  ///< the last AgreedTime::Bounds::earliest
+  Duration agreed_at_ = loop_.now();
   Duration ran_at_ = loop_.now();
   // Whether a warning was already logged:
   bool clock_deviates_ = false;
