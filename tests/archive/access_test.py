@@ -59,7 +59,7 @@ class Mistakes(HistoryCase):
             self.assertEqual('changes a table named' in said, table == 'user')
         self.assertIn('type i32', self.refusal('log', self.served.archive, '--table', 'users', '--key', 'x'))
         self.assertIn('--table', self.refusal('log', self.served.archive, '--command', 'put'))
-        self.assertIn('no archive', self.refusal('log', self.served.directory, '--table', 't'))
+        self.assertIn('no archive', self.refusal('log', self.files, '--table', 't'))
 
     def test_removed_rows_return_as_they_last_were(self):
         self.verb('migrate')

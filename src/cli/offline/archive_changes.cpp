@@ -85,29 +85,43 @@ class ChangeSearch {
   }
 
   /// Prints the rows as they were before the selected changes. It restores the table as of the entry before the first
-  /// of them, and then applies all of the table's events to that copy.
+  /// of them, and then applies all of the table's events to that copy, up to the end of the archive.
   Result<void> print_old_rows(const std::string& archive) {
     std::unique_ptr<OldRows> rows;
-    Index last_wanted;
+    bool is_converted = false;
     const auto follow = [&](const model::DurableEvent& event, const model::StoredRange* keys) -> Result<void> {
       if (!rows && keys == nullptr) return {};
       if (!rows) {
-        auto opened = OldRows::open({archive, reader_.cluster(), event.index.previous()}, args_.table);
+        auto opened = OldRows::open({.archive = archive, .cluster = reader_.cluster(), .index = event.index.previous(), .branch = args_.branch}, args_.table);
         if (!opened) return fail(opened.error());
         rows = std::move(*opened);
       }
-      if (keys != nullptr) last_wanted = event.index;
-      auto kept = keys == nullptr ? Result<void>() : rows->keep_before(event, *keys, types_.of(event));
+      if (keys != nullptr) return rows->undo(event, *keys, types_.of(event));
       rows->apply(event);
-      return kept;
+      return {};
     };
     auto read = each_event(from_, to_, follow);
     if (!read || !rows || !gaps_.empty()) return read;  // after a gap, a row may be outdated
-    return rows->print_kept().map([&] {
-      if (!fit_after(*rows, last_wanted))
-        print(stderr,
-              "warning: a later migration changed the table's types. Convert these rows before you import them\n");
-    });
+    const auto compare = [&](const model::EventPage& page, LogTime) {
+      for (const model::DurableEvent& event : page.events) {
+        is_converted = is_converted || !rows->fit(types_.of(event));
+        if (event.index > searched_) rows->apply(event);
+      }
+      return !is_converted;
+    };
+    const auto gaps = reader_.each_page({.tables = {args_.table}}, rows->last_undone(), reader_.last(), compare);
+    if (!gaps.empty() && !args_.include_changed) {
+      return fail(Errc::damaged, fmt::format("the archive cannot show whether the rows have changed since, because {}. "
+                                             "To print them anyway, add --include-changed",
+                                             gaps.front()));
+    }
+    if (is_converted) {
+      print(
+          stderr,
+          "warning: a later migration changed the table's types. Convert these rows before you import them, and check "
+          "yourself whether they have changed since\n");
+    }
+    return rows->print_kept(args_.include_changed || is_converted);
   }
 
   const std::vector<std::string>& gaps() const { return gaps_; }
@@ -117,17 +131,6 @@ class ChangeSearch {
  private:
   /// `keys` is nullptr if the options leave the event out.
   using Visit = std::function<Result<void>(const model::DurableEvent&, const model::StoredRange* keys)>;
-
-  /// Whether the rows fit the types of all events from this entry on that can be read.
-  bool fit_after(const OldRows& rows, Index entry) {
-    bool fit = true;
-    std::ignore =
-        reader_.each_page({.tables = {args_.table}}, entry, reader_.last(), [&](const model::EventPage& page, LogTime) {
-          fit = std::ranges::all_of(page.events, [&](const auto& event) { return rows.fit(types_.of(event)); });
-          return fit;
-        });
-    return fit;
-  }
 
   Result<model::StoredRange> keys_for(const model::DurableEvent& event) {
     if (!args_.key) return model::StoredRange();
@@ -154,6 +157,7 @@ class ChangeSearch {
         done = keys ? visit(event, is_wanted(event, *keys) ? &*keys : nullptr) : fail(keys.error());
         if (!done) return false;
       }
+      searched_ = page.index;
       return time <= args_.until.value_or(LogTime::max()) && std::ferror(stdout) == 0;
     });
     gaps_.insert(gaps_.end(), gaps.begin(), gaps.end());
@@ -183,6 +187,7 @@ class ChangeSearch {
   const ChangeArguments& args_;
   const Index from_;
   const Index to_;
+  Index searched_;  ///< the last entry that each_event() has read
   EventTypes types_;
   std::vector<std::string> gaps_;
   bool has_seen_events_ = false;
@@ -227,7 +232,7 @@ void print_archive_range(const ArchiveReader& reader) {
 int log_archive(const std::string& archive, const ChangeArguments& args, std::optional<std::uint64_t> from,
                 std::optional<std::uint64_t> last) {
   if (args.table.empty() && (args.key || args.old_rows)) return refuse({Errc::invalid_argument, "--table is empty"});
-  const auto reader = ArchiveReader::open(archive, args.cluster);
+  const auto reader = ArchiveReader::open(archive, args.cluster, args.branch);
   if (!reader) return refuse(reader.error());
   ChangeSearch search(*reader, args, Index{from.value_or(1)});
   const auto done = args.old_rows                   ? search.print_old_rows(archive)

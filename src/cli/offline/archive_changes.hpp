@@ -13,6 +13,7 @@ namespace flotilla::cli {
 /// The options of `log` that need an archive.
 struct ChangeArguments {
   ClusterId cluster;
+  std::string branch;
   std::string table;
   std::optional<std::string> key;
   std::optional<std::uint64_t> to;
@@ -21,6 +22,7 @@ struct ChangeArguments {
   bool removals = false;
   bool json = false;
   bool old_rows = false;
+  bool include_changed = false;
 
   friend bool operator==(const ChangeArguments&, const ChangeArguments&) = default;
 };

@@ -6,6 +6,7 @@
 
 #include "base/printable.hpp"
 #include "cli/common/report.hpp"
+#include "cli/offline/named_archive.hpp"
 #include "datadir/identity.hpp"
 #include "datadir/lock_holder.hpp"
 #include "files/ownership.hpp"
@@ -167,6 +168,7 @@ std::string doctor_text(const repair::Examination& found) {
     lines.add("member id", "{}, incarnation {}", hex(found.identity->node_id), found.identity->incarnation);
     lines.add("cluster id", "{}", found.identity->cluster_id ? hex(found.identity->cluster_id) : "none yet");
   }
+  if (const auto archive = NamedArchive::of(found.directory)) lines.add("archive", "{}", archive->path);
   add_log_lines(lines, found);
   if (found.checkpoint) {
     lines.add("checkpoint", "of {} at entry {} (term {}), transaction {}{}", found.database,

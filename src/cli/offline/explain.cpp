@@ -9,6 +9,7 @@
 #include "cli/common/verb.hpp"
 #include "cli/offline/archive_changes.hpp"
 #include "cli/offline/archive_reader.hpp"
+#include "cli/offline/named_archive.hpp"
 #include "flotilla/replay.hpp"
 #include "repair/history.hpp"
 #include "state/migration/steps.hpp"
@@ -111,7 +112,13 @@ int run_explain(const ExplainWords& words, const Commands& commands) {
   if (!backup) return refuse(backup.error());
   options.backup = *backup;
   const auto explained = flotilla::explain(options, Index{words.index}, commands);
-  if (!explained) return refuse(explained.error());
+  if (!explained) {
+    refuse(explained.error());
+    std::string archive = words.directory;
+    ClusterId cluster;
+    if (!switch_to_named_archive(archive, cluster)) return Exit::refused;
+    return explain_archived(archive, cluster, Index{words.index}, bytes_max);
+  }
   Lines lines;
   lines.add("entry", "{} (term {})", explained->index.value, explained->term.value);
   lines.add("time", "{}", exact_time_text(explained->time));

@@ -11,8 +11,10 @@
 #include "cli/common/report.hpp"
 #include "cli/common/values.hpp"
 #include "cli/common/verb.hpp"
+#include "cli/offline/archive.hpp"
 #include "cli/offline/archive_changes.hpp"
 #include "cli/offline/archive_reader.hpp"
+#include "cli/offline/named_archive.hpp"
 #include "cli/offline/redis_entry.hpp"
 #include "repair/history.hpp"
 #include "state/migration/steps.hpp"
@@ -34,7 +36,7 @@ The steps of `flotilla migrate` are the commands __schema and __schema_remove. T
 
 DIR may also be an archive, which is the directory of `serve --journal`, even while members write to it. It has no commands,
 so each line is then a change of a row, or a message. Rows of declared tables are printed as JSON. With --from or --since, all
-changes from there on are printed. docs/journal.md shows how to find deleted rows and put them back.
+changes from there on are printed. With one of the options for archives, a data directory stands for its archive. docs/journal.md shows how to find deleted rows and put them back.
 
 Exit status: 0 done; 1 refused or damaged, the output says why; 64 wrong usage.)";
 
@@ -91,7 +93,8 @@ std::string lines_of(const raft::Entry& entry, const state::CommandPayload& comm
   return lines;
 }
 
-int run_log(const LogWords& words, const Commands& commands) {
+int run_log(LogWords words, const Commands& commands) {
+  if (words.changes != ChangeArguments()) switch_to_named_archive(words.directory, words.changes.cluster);
   if (is_archive(words.directory)) {
     if (words.command.empty()) return log_archive(words.directory, words.changes, words.from, words.last);
     return refuse(
@@ -152,6 +155,10 @@ void add_change_options(CLI::App& verb, ChangeArguments& words) {
                 "the database in TMPDIR")
       ->needs(table)
       ->excludes("--last");
+  verb.add_flag("--include-changed", words.include_changed,
+                "with --old-rows: also print the rows that have changed again since. Default: list them as left out")
+      ->needs("--old-rows");
+  add_branch(verb, words.branch);
   add_cluster_id(verb, words.cluster, "archive: the cluster, if it has several");
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/printable.hpp"
+#include "cli/common/bytes.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
 #include "datadir/layout.hpp"
@@ -51,6 +53,7 @@ OldRows::OldRows(files::ScratchDirectory directory, std::unique_ptr<state::Store
     : directory_(std::move(directory)),
       store_(std::move(store)),
       txn_(std::move(txn)),
+      name_(table),
       table_(txn_.table(table)),
       has_duplicates_(table_.kind() == TableKind::sorted_duplicates),
       recorded_(std::move(recorded)),
@@ -76,18 +79,18 @@ std::set<Bytes> OldRows::keys_changed_by(const Event& event, const model::Stored
 }
 
 bool OldRows::fit(const std::optional<model::RecordedTable>& types) const {
-  if (!has_rows_) return true;
+  if (rows_.empty()) return true;
   if (!types_ || !types) return !types_ && !types;
   return types_->tagged({}) == types->tagged({}) && reads_alike(types_->key_type(), types->key_type()) &&
          reads_alike(types_->row_type(), types->row_type());
 }
 
-Result<void> OldRows::keep_before(const model::DurableEvent& event, const model::StoredRange& keys,
-                                  const std::optional<model::RecordedTable>& types) {
-  const auto write = detail::rows::begin_writing({.recorded = types, .has_duplicates = has_duplicates_}, lines_);
+Result<void> OldRows::undo(const model::DurableEvent& event, const model::StoredRange& keys,
+                           const std::optional<model::RecordedTable>& types) {
+  const std::set<Bytes> changed = keys_changed_by(event, keys);
   const bool puts = event.operation == Write::Operation::put;
   const bool is_one_pair = has_duplicates_ && (puts || event.operation == Write::Operation::remove_pair);
-  for (const Bytes& key : keys_changed_by(event, keys)) {
+  for (const Bytes& key : changed) {
     for (const Bytes& value : values_of(key)) {
       if ((is_one_pair && value != event.value) || !kept_.emplace(key, has_duplicates_ ? value : "").second) continue;
       if (!fit(types)) {
@@ -97,31 +100,61 @@ Result<void> OldRows::keep_before(const model::DurableEvent& event, const model:
                         "Add --to {} for the earlier rows, and search again from the end of that migration",
                         event.index.previous().value));
       }
-      has_rows_ = true;
       types_ = types;
-      const std::size_t line_start = lines_.size();
-      auto written = write(key, value, lines_);
-      if (written) written = order_.add(event.table, {key, value}, lines_, line_start);
-      if (!written) return written;
+      rows_.emplace_back(key, value);
     }
   }
   // A row that this event creates must not be printed as the old row of a later event.
   if (puts) kept_.emplace(event.key, has_duplicates_ ? event.value : "");
+  apply(event);
+  last_undone_ = event.index;
+  for (const Bytes& key : changed) {
+    if (!has_duplicates_) left_by_undone_[key] = values_of(key);
+  }
   return txn_.error() ? Result<void>(fail(*txn_.error())) : Result<void>();
 }
 
-Result<void> OldRows::print_kept() {
+std::string OldRows::change_text(const Bytes& key) {
+  const std::set<Bytes>& values = values_of(key);
+  const auto value = values.empty() ? std::nullopt : std::optional<std::string_view>(*values.begin());
+  if (!types_)
+    return fmt::format("{} is now {}", in_quotes(key), value ? in_quotes(*value, shown_bytes_max) : "removed");
+  const model::JsonRow row = types_->json(key, value);
+  return fmt::format("{} is now {}", without_controls(row.key),
+                     value ? cut_json(without_controls(row.value), shown_bytes_max, value->size()) : "removed");
+}
+
+Result<void> OldRows::print_kept(bool include_changed) {
+  std::string lines;
+  std::string left_out;
+  const auto write = detail::rows::begin_writing({.recorded = types_, .has_duplicates = has_duplicates_}, lines);
+  for (const auto& [key, value] : rows_) {
+    if (!include_changed && !has_duplicates_ && left_by_undone_.at(key) != values_of(key)) {
+      left_out += fmt::format("  {}\n", change_text(key));
+      continue;
+    }
+    const std::size_t line_start = lines.size();
+    auto written = write(key, value, lines);
+    if (written) written = order_.add(name_, {key, value}, lines, line_start);
+    if (!written) return written;
+  }
+  if (!left_out.empty()) {
+    print(stderr,
+          "warning: these rows have changed again since, so they are left out. To overwrite those changes too, "
+          "add --include-changed\n" +
+              left_out);
+  }
   for (const std::string& index : order_.indexes()) {
     for (const KeyValue pair : txn_.table(index).all()) {
-      if (const auto added = order_.add(index, pair, lines_, lines_.size()); !added) return fail(added.error());
+      if (const auto added = order_.add(index, pair, lines, lines.size()); !added) return fail(added.error());
     }
   }
   if (txn_.error()) return fail(*txn_.error());
-  const auto flush = [this] {
-    print(stdout, std::exchange(lines_, {}));
+  const auto flush = [&lines] {
+    print(stdout, std::exchange(lines, {}));
     return Result<void>();
   };
-  return order_.finish(lines_, flush).and_then(flush).map([this] { print(stderr, order_.warning()); });
+  return order_.finish(lines, flush).and_then(flush).map([this] { print(stderr, order_.warning()); });
 }
 
 void OldRows::apply(const Event& event) {

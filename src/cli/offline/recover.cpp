@@ -11,6 +11,7 @@
 #include "base/printable.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
+#include "cli/offline/named_archive.hpp"
 #include "datadir/plan.hpp"
 #include "files/ownership.hpp"
 #include "flotilla/detail/address_timeout.hpp"
@@ -41,7 +42,9 @@ If the newest log has no usable database, it prints the `flotilla replay` comman
 file `node` only causes a warning. A directory whose member stopped with rolled_back is an old copy: use it only if no
 better one is left.
 
-It refuses if something still answers at the address of a lost member.
+It refuses if something still answers at the address of a lost member. It also refuses if an archive has later entries than
+the chosen member, because `flotilla restore` then saves more. It reads the archives that the directories name, and warns if
+one is not on this machine. Use --archive for a copy of it, or for the archives of the lost members.
 
 Exit status: 0 recovered; 1 refused, and nothing was changed, or damaged; 64 wrong usage.)";
 
@@ -50,6 +53,8 @@ struct RecoverWords {
   bool yes = false;
   bool salvage = false;
   bool ignore_answers = false;
+  std::vector<std::string> archives;
+  bool ignore_archive = false;
 };
 
 void show_survivors(const std::vector<repair::Examination>& survivors) {
@@ -191,6 +196,49 @@ std::string consequences(const repair::Examination& found) {
       found.directory.string(), certain.value);
 }
 
+/// Fails if an archive has entries that the chosen member lacks. Warns of a named archive that cannot be read.
+Result<void> compare_with_archives(const RecoverWords& words, const repair::Examination& chosen) {
+  if (words.ignore_archive) return {};  // reading it may hang
+  const ClusterId cluster = chosen.identity->cluster_id;
+  std::vector<NamedArchive> archives;
+  for (const std::string& path : words.archives) archives.push_back({path, cluster});
+  for (const std::string& directory : words.directories) {
+    const auto named = NamedArchive::of(directory);
+    if (named && std::ranges::count(archives, named->path, &NamedArchive::path) == 0) archives.push_back(*named);
+  }
+  std::optional<Error> refusal;
+  std::pair newest(chosen.last->term, chosen.last->index);
+  Lines lines;
+  for (const NamedArchive& archive : archives) {
+    const auto end = archive.end();
+    lines.add("archive", "{}", archive.path);
+    if (!end && (end.error() == Errc::diverged || std::ranges::count(words.archives, archive.path) > 0)) {
+      return fail(
+          end.error().errc(),
+          fmt::format(
+              "the archive {} cannot be read: {}. Nothing was changed. To go on without it, use --ignore-archive",
+              archive.path, end.error().message()));
+    }
+    if (!end) {
+      lines.add("WARNING",
+                "it cannot be read: {}. It may have later commands. If it still exists, name it with --archive",
+                end.error().message());
+      continue;
+    }
+    lines.add("", "last entry {} (term {})", end->index.value, end->term.value);
+    // As in an election, a later term counts more than a longer log.
+    if (std::pair(end->term, end->index) <= newest) continue;
+    newest = {end->term, end->index};
+    refusal = Error(Errc::invalid_argument,
+                    fmt::format("the archive {} has later entries than {}, so a recovery could lose acknowledged "
+                                "commands. Nothing was changed. `{}` saves them. To give them up, repeat this with "
+                                "--ignore-archive",
+                                archive.path, chosen.directory.string(), archive.restore_command()));
+  }
+  print(stdout, lines.take());
+  return refusal ? Result<void>(fail(*refusal)) : Result<void>();
+}
+
 int run_recover(const RecoverWords& words) {
   std::vector<repair::Examination> survivors;
   for (const std::string& directory : words.directories) {
@@ -215,6 +263,7 @@ int run_recover(const RecoverWords& words) {
             "uses that address, repeat this with --ignore-answers",
             **answers)));
   }
+  if (const auto newest = compare_with_archives(words, found); !newest) return refuse(newest.error());
   const repair::Examination* const better = repair::better_for_replay(survivors, found);
   if (better != nullptr && !words.salvage) return refuse(offer_replay(*better, found));
   if (found.is_damaged() && !words.salvage) return refuse(offer_salvage(found));
@@ -285,6 +334,11 @@ void add_recover(Program& program) {
   verb.add_flag("--salvage", words.salvage, "continue although the log or a value is damaged, and save what is left");
   verb.add_flag("--ignore-answers", words.ignore_answers,
                 "continue although something answers, because it does not belong to this cluster any more");
+  verb.add_option("--archive", words.archives, "also compare with this archive. Repeat it for more")
+      ->option_text("ARCHIVE")
+      ->allow_extra_args(false);
+  verb.add_flag("--ignore-archive", words.ignore_archive, "read no archive, and give up any later entries in it")
+      ->excludes("--archive");
 }
 
 }  // namespace flotilla::cli

@@ -3,6 +3,7 @@
 #include "cli/common/report.hpp"
 #include "cli/common/values.hpp"
 #include "cli/common/verb.hpp"
+#include "cli/offline/named_archive.hpp"
 #include "cli/offline/revived_tokens.hpp"
 #include "datadir/layout.hpp"
 #include "flotilla/detail/value_text.hpp"
@@ -47,7 +48,15 @@ int run_replay(const ReplayWords& words, const Commands& commands) {
   if (words.index) options.last_index = Index{*words.index};
   options.last_time = words.time;
   const auto replayed = flotilla::replay(options, commands);
-  if (!replayed) return refuse(replayed.error());
+  const auto archive = NamedArchive::of(words.directory);
+  if (!replayed) {
+    refuse(replayed.error());
+    if (archive) {
+      print(stderr, fmt::format("This member has an archive. `{}` needs no log, and also takes --index or --time.\n",
+                                archive->restore_command()));
+    }
+    return Exit::refused;
+  }
   if (replayed->uncertain_entries > 0) {
     print(stdout,
           fmt::format("WARNING: the last entries of this log ({}) were left out, because its member does not know\n"
@@ -59,6 +68,13 @@ int run_replay(const ReplayWords& words, const Commands& commands) {
       !std::filesystem::exists(log::synced_position_path(datadir::log_path(options.member_dir)), code))
     print(stdout, "WARNING: log/synced is missing, so this may be an incomplete copy that lacks later entries.\n");
   if (!words.index && !replayed->next_time) {
+    if (const auto end = archive ? archive->end() : NamedArchive::End(); !end) {
+      print(stdout, fmt::format("WARNING: the archive {} may have later entries, but it cannot be read: {}.\n",
+                                archive->path, end.error().message()));
+    } else if (end->index > replayed->index) {
+      print(stdout, fmt::format("WARNING: the archive has later entries, up to {}. `{}` saves them.\n",
+                                end->index.value, archive->restore_command()));
+    }
     if (options.last_time > replayed->time && replayed->uncertain_entries == 0)
       print(stdout, "WARNING: this log ends before the time that you asked for.\n");
     print(stdout,

@@ -9,8 +9,10 @@
 #include "cli/common/verb.hpp"
 #include "cli/offline/archive.hpp"
 #include "cli/offline/backup_cluster.hpp"
+#include "cli/offline/named_archive.hpp"
 #include "cli/offline/revived_tokens.hpp"
 #include "flotilla/detail/redis_time.hpp"
+#include "repair/test_copy.hpp"
 #include "repair/time_reset.hpp"
 
 namespace flotilla::cli {
@@ -20,7 +22,7 @@ constexpr auto restore_details =
     R"(It first checks the backup as `flotilla verify` does. Run it on one machine, or with the same
 backup on several. Members that were restored from one backup and list each other form one cluster.
 
-FILE may also be an archive, which is the directory of `serve --journal`. Without --time or --index, the result has its newest
+FILE may also be an archive, which is the directory of `serve --journal`, or a data directory that names one. Without --time or --index, the result has its newest
 entry. A missing or damaged file is named, and fails the restore unless another member's file has the same entries. See
 docs/journal.md.
 
@@ -40,6 +42,8 @@ struct RestoreWords {
   std::string directory;
   ClusterId cluster_id;
   bool reset_time = false;
+  bool test_copy = false;
+  std::string branch;
   std::string timers;
   std::optional<LogTime> time;
   std::optional<std::uint64_t> index;
@@ -70,20 +74,22 @@ int restore_at_present(const RestoreWords& words, const state::Backup& backup, s
   return Exit::done;
 }
 
-int run_restore(RestoreWords& words) {
+int restore_into(RestoreWords& words) {
+  switch_to_named_archive(words.file, words.cluster_id);
   if (std::error_code ignored; std::filesystem::is_directory(words.file, ignored)) {
     if (words.reset_time)
       return refuse(Error(Errc::invalid_argument,
                           "--reset-time needs a backup. Restore the archive, and take a backup of the result"));
     repair::ArchiveRestore wanted{words.file, words.cluster_id};
+    wanted.branch = words.branch;
     if (words.index) wanted.index = Index{*words.index};
     if (words.time) wanted.time = std::max<std::int64_t>(words.time->time_since_epoch().count(), 0);
     return restore_archive(std::move(wanted), words.directory);
   }
-  if (words.index || words.time) {
+  if (words.index || words.time || !words.branch.empty()) {
     return refuse(Error(
         Errc::invalid_argument,
-        fmt::format("--time and --index need an archive, but {} is no directory. Nothing was restored", words.file)));
+        fmt::format("--time, --index and --branch need an archive, but {} is no directory. Nothing was restored", words.file)));
   }
   const auto input = seekable(words.file);
   if (!input) return refuse(input.error());
@@ -111,6 +117,13 @@ int run_restore(RestoreWords& words) {
   return Exit::done;
 }
 
+int run_restore(RestoreWords& words) {
+  if (const int status = restore_into(words); status != Exit::done || !words.test_copy) return status;
+  if (const auto made = repair::make_test_copy(words.directory); !made) return refuse(made.error());
+  print(stdout, "This is a test copy, so it runs alone and writes no archive. The old cluster can go on.\n");
+  return Exit::done;
+}
+
 }  // namespace
 
 void add_restore(Program& program) {
@@ -124,6 +137,8 @@ void add_restore(Program& program) {
       ->option_text("N")
       ->transform(whole_number(1))
       ->excludes(add_last_time(verb, words.time));
+  add_branch(verb, words.branch);
+  verb.add_flag("--test-copy", words.test_copy, "make a copy that ignores --journal, --cluster and --join when it runs");
   auto* const reset =
       verb.add_flag("--reset-time", words.reset_time, "begin at the present time, if that of the backup is ahead");
   verb.add_option("--timers", words.timers,

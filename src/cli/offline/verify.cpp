@@ -3,6 +3,7 @@
 #include "cli/common/verb.hpp"
 #include "cli/offline/archive.hpp"
 #include "cli/offline/backup_cluster.hpp"
+#include "cli/offline/named_archive.hpp"
 #include "state/copies/backup.hpp"
 
 namespace flotilla::cli {
@@ -14,7 +15,7 @@ JSON has the names file, sound, problem (null or a string), cluster_id, time (mi
 database, which is one page smaller than the file), and content as `flotilla doctor` has it.
 If the backup is not sound, only the first three are there.
 
-FILE may also be an archive. It then shows which moments can be restored, and names each missing or damaged file. A gap after
+FILE may also be an archive, or a data directory that names one. It then shows which moments can be restored, and names each missing or damaged file. A gap after
 which a member has begun again with a backup is shown, but counts as sound. JSON has file, sound, problem and clusters (cluster_id,
 backups, volumes, bytes, problems, and spans with first_index, first_time, last_index and last_time).
 
@@ -23,12 +24,14 @@ Exit status: 0 sound; 1 do not use this backup; 64 wrong usage.)";
 struct VerifyWords {
   std::string file;
   ClusterId cluster_id;
+  std::string branch;
   bool json = false;
 };
 
-int run_verify(const VerifyWords& words) {
+int run_verify(VerifyWords& words) {
+  switch_to_named_archive(words.file, words.cluster_id);
   if (std::error_code ignored; std::filesystem::is_directory(words.file, ignored))
-    return verify_archive(words.file, words.cluster_id, words.json);
+    return verify_archive(words.file, words.cluster_id, words.branch, words.json);
   const auto input = seekable(words.file);
   const std::filesystem::path path = input.value_or(words.file);
   files::FileSystem& files = files::posix_file_system();
@@ -75,6 +78,7 @@ void add_verify(Program& program) {
       run_verify);
   add_path(verb, "FILE", words.file, "the backup, or - for standard input; or an archive");
   add_backup_cluster(verb, words.cluster_id);
+  add_branch(verb, words.branch);
   verb.add_flag("--json", words.json, "print one JSON object");
 }
 
