@@ -50,7 +50,8 @@ spec:
     metadata:
       labels: {app: flotilla}
     spec:
-      terminationGracePeriodSeconds: 900  # a member whose files were removed saves its data while it closes
+      # After the wait of preStop, a member whose files were removed saves its data while it closes.
+      terminationGracePeriodSeconds: 4500
       automountServiceAccountToken: false
       affinity:
         podAntiAffinity:
@@ -83,12 +84,16 @@ spec:
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
-            - {name: FLOTILLA_SECRET, value: /secret/cluster}  # for `kubectl exec`
+            - {name: FLOTILLA_SECRET, value: /secret/cluster}  # for preStop and `kubectl exec`
           ports: [{name: flotilla, containerPort: 7481}]
           # There is no liveness probe: after a fault the program ends by itself, and a long start must not be cut short.
           readinessProbe:
             httpGet: {path: /readyz, port: 7481}
             periodSeconds: 5
+          # A rolling update ignores the disruption budget, and stops a member even if another one is down.
+          lifecycle:
+            preStop:
+              exec: {command: [flotilla, may-stop, --timeout=3600s, --drain=5s]}
           resources:
             requests: {cpu: 500m, memory: 1Gi}
           securityContext:

@@ -12,6 +12,18 @@ spread: true
 storage: 20Gi
 storageClass: ""
 
+# An existing claim for the archive of the journal, which all members must be able to mount (ReadWriteMany).
+archiveClaim: ""
+
+# A pod that is told to stop goes on until the cluster can do without it, but for at most this many seconds.
+stopTimeout: 3600
+
+# Refuses a `kubectl scale` that would stop voters. Installing this policy needs rights for the whole Kubernetes cluster.
+guardScaling: false
+
+# Stops all members, and starts an idle pod on the volume of each, for a restore or a repair.
+maintenance: false
+
 # The names under which HTTP clients reach the members, besides those of the Service. They have no port.
 hosts: []
 
@@ -31,3 +43,8 @@ volumes: []
 volumeMounts: []
 imagePullSecrets: []
 nodeSelector: {}
+tolerations: []
+topologySpreadConstraints: []
+priorityClassName: ""
+podAnnotations: {}
+initContainers: []

@@ -178,8 +178,8 @@ class StatefulSet:
         (self.main,) = self.spec["template"]["spec"]["containers"]
 
     def container(self, pod):
-        volumes = {one["mountPath"]: self.given if one["name"] == self.secret["name"] else work / pod / one["name"]
-                   for one in self.main["volumeMounts"]}
+        shared = {self.secret["name"]: self.given, "flotilla-archive": work / f"{self.name}-archive"}
+        volumes = {one["mountPath"]: shared.get(one["name"], work / pod / one["name"]) for one in self.main["volumeMounts"]}
         return Container(volumes, {one["name"]: one.get("value", pod) for one in self.main["env"]})
 
     def words(self, member):
@@ -214,6 +214,9 @@ class StatefulSet:
         assert self.request(member, "/metrics").status == 200
         return True
 
+    def pre_stop(self, member):
+        return member.start(self.main["lifecycle"]["preStop"]["exec"]["command"])
+
     def wait(self):
         wait_until(lambda: all(map(self.is_ready, self.members)), *(member.process for member in self.members))
 
@@ -223,6 +226,22 @@ class StatefulSet:
             member.process.wait()
 
 
+def stopping_waits_for_a_member_that_is_down(cluster):
+    down, _, last = cluster.members
+    cluster.wait()
+    down.process.kill()
+    down.process.wait()
+    hook = cluster.pre_stop(last)
+    wait_until(lambda: json.load(cluster.request(last, "/status"))["waits_to_stop"], hook)
+    time.sleep(6)  # longer than its drain
+    assert hook.poll() is None and cluster.is_ready(last)
+    down.process = down.start(down.words)
+    assert hook.wait() == 0 and cluster.is_ready(down)
+    last.process.terminate()
+    last.process.wait()
+    last.process = last.start(last.words)
+
+
 def kubernetes():
     for name in "cluster", "token":
         run("flotilla", "secret", name)
@@ -230,6 +249,7 @@ def kubernetes():
     run(*kubectl, "apply", "--validate=strict", "--filename", examples / "kubernetes.yaml")
     cluster = StatefulSet("flotilla")
     cluster.add_pods()
+    stopping_waits_for_a_member_that_is_down(cluster)
     try_cluster(cluster.members, cluster.is_ready)
 
 
@@ -241,6 +261,26 @@ def refusal(*command, **options):
 
 def deploy(release, *values):
     return [*helm, "upgrade", "--install", release, chart, "--set=image=example", *(f"--set={one}" for one in values)]
+
+
+def roll_back(release, revision):
+    """Runs the job of the hook as a kubelet would, and returns whether Helm has succeeded."""
+    name = f"{release}-rollback-check"
+    run(*kubectl, "delete", "job", name, "--ignore-not-found")
+    process = subprocess.Popen([*helm, "rollback", release, str(revision)], stdout=subprocess.DEVNULL)
+    wait_until(lambda: run(*kubectl, "get", "job", name, "--ignore-not-found"), process)
+    pod = get("job", name)["spec"]["template"]
+    assert "app.kubernetes.io/name" not in pod["metadata"]["labels"]  # or clients would be sent to it
+    (main,) = pod["spec"]["containers"]
+    container = Container({"/secret": work / "shop-flotilla"},
+                          {one["name"]: one.get("value", name) for one in main["env"]})
+    has_passed = container.start(main["command"] + main["args"]).wait() == 0
+    now = "2030-01-01T00:00:00Z"
+    kinds = ("SuccessCriteriaMet", "Complete") if has_passed else ("FailureTarget", "Failed")
+    status = {"startTime": now, "conditions": [{"type": kind, "status": "True"} for kind in kinds]}
+    status |= {"succeeded": 1, "completionTime": now} if has_passed else {"failed": 1}
+    run(*kubectl, "patch", "job", name, "--subresource=status", "--type=merge", "--patch", json.dumps({"status": status}))
+    return process.wait() == 0
 
 
 def bad_values_are_refused():
@@ -265,9 +305,15 @@ def tenants_stay_apart(one):
         env: [{name: PRIORITY, value: "1"}]
         volumes: [{name: archive, persistentVolumeClaim: {claimName: archive}}]
         volumeMounts: [{name: archive, mountPath: /archive}]
+        tolerations: [{key: database, operator: Exists}]
+        topologySpreadConstraints: [{topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: DoNotSchedule}]
+        podAnnotations: {example.com/team: shop}
     """)
     notes = run(*deploy("shop-members"), "--values=values.yaml")
     other = StatefulSet("shop-members-flotilla")
+    pod = other.spec["template"]
+    assert pod["spec"]["topologySpreadConstraints"][0]["labelSelector"] == other.spec["selector"]
+    assert pod["spec"]["tolerations"] and pod["metadata"]["annotations"] == {"example.com/team": "shop"}
     other.add_pods()
     other.wait()
     assert "All steps are done" in other.members[0].run(*re.search(r" -- (.*)", notes)[1].split())
@@ -294,7 +340,8 @@ def secrets_survive():
     assert secret() == first
     run(*kubectl, "patch", "secret", "kept-flotilla", "--patch", json.dumps({"stringData": {"token": "rotated"}}))
     rotated = secret()
-    for command in deploy("kept"), [*helm, "rollback", "kept", "1"], [*helm, "uninstall", "kept"], deploy("kept"):
+    assert roll_back("kept", 1) and secret() == rotated  # although none of its members runs
+    for command in deploy("kept"), [*helm, "uninstall", "kept"], deploy("kept"):
         run(*command)
         assert secret() == rotated, command
     assert "kind: Secret" not in run(*helm, "template", "kept", chart, "--set=image=example")
@@ -321,6 +368,13 @@ def resizing_keeps_one_cluster(shop):
         wait_until(lambda: "shop-flotilla-0" in refusal("flotilla", "status", env=member.variables), member.process)
     restart(shop.members[:3])
 
+    assert not roll_back("shop", 1)
+    assert get("statefulset", shop.name)["spec"]["replicas"] == 7
+    shop.members[6].process.kill()
+    assert roll_back("shop", 2)  # a member that is down is no obstacle
+    shop.members[6].process.wait()
+    restart(shop.members[6:])
+
     for _ in range(4):
         remove, delete = re.findall(r"`(.*?)`", refusal(*deploy("shop")))
         shop.members[0].run(*remove.split(), "--yes")
@@ -333,15 +387,95 @@ def resizing_keeps_one_cluster(shop):
     shop.stop()
 
 
+def scaling_is_guarded():
+    def scale(count):
+        return [*kubectl, "scale", "statefulset", "guarded-flotilla", f"--replicas={count}"]
+
+    run(*deploy("guarded", "guardScaling=true"))
+    wait_until(lambda: subprocess.run([*scale(1), "--dry-run=server"], capture_output=True).returncode != 0)
+    assert "has 3 voters" in refusal(*scale(2))
+    run(*scale(0))
+    assert "has 3 voters" in refusal(*scale(1))
+    run(*scale(3))
+    run(*kubectl, "scale", "statefulset", "kept-flotilla", "--replicas=1", "--dry-run=server")
+
+
+def older_release_is_upgraded():
+    """With --reuse-values, the new templates get only the values that the chart of 1.2 had."""
+    files = subprocess.run(["git", "-C", root, "archive", "--prefix=older/", "0fe8a8b1:packaging/helm"], capture_output=True)
+    if files.returncode != 0:
+        return print("containers: the upgrade from 1.2 is skipped, because it needs the history of the repository")
+    subprocess.run(["tar", "--extract", "--no-same-owner"], input=files.stdout, check=True)
+    run(*helm, "install", "older", "./older", "--set=image=example")
+    before = get("statefulset", "older-flotilla")["metadata"]["uid"]
+    run(*helm, "upgrade", "older", chart, "--reuse-values", "--set=image=newer")
+    after = get("statefulset", "older-flotilla")
+    assert after["metadata"]["uid"] == before and "--timeout=3600s" in json.dumps(after["spec"])
+
+
+def maintenance_follows_the_manual():
+    page = (root / "docs/kubernetes.md").read_text().replace("conduit", "flotilla")
+    section = re.search(r"(?s)## Restore or repair\n(.*?)\n## ", page)[1]
+    enter, _, set_aside, restore, recover, leave = re.findall(r"(?m)^    (.*)", section)
+
+    def switch(line):
+        run(*helm, *line.replace("packaging/helm", str(chart)).split()[1:])
+        acme.read()
+
+    def execute(line):
+        name, command = re.search(r"kubectl exec (\S+) -- ([^;]*)", line).groups()
+        spec = get("pod", name)["spec"]
+        (claim,) = (one["persistentVolumeClaim"]["claimName"] for one in spec["volumes"] if one["name"] == "data")
+        volumes = acme.members[int(claim.removeprefix("data-acme-flotilla-"))].volumes
+        Container({one["mountPath"]: volumes[one["mountPath"]] for one in spec["containers"][0]["volumeMounts"]},
+                  {}).run(*command.split())
+
+    @contextlib.contextmanager
+    def maintenance(key):
+        acme.members[0].run("flotilla", "put", "t", key, "acknowledged")
+        acme.members[0].run("flotilla", "status", "--wait")
+        switch(enter)
+        assert acme.spec["replicas"] == 0
+        assert [hook.wait() for hook in [acme.pre_stop(member) for member in acme.members]] == [0, 0, 0]
+        for member in acme.members:
+            member.process.terminate()
+        assert [member.process.wait() for member in acme.members] == [0, 0, 0]
+        yield
+        switch(leave)
+        assert acme.spec["replicas"] == 3
+        for member in acme.members:
+            member.process = member.start(acme.words(member))
+        acme.wait()
+        assert acme.members[2].run("flotilla", "get", "t", key) == "acknowledged\n"
+
+    run(*deploy("acme", "archiveClaim=shared"))
+    acme = StatefulSet("acme-flotilla")
+    acme.add_pods()
+    acme.wait()
+    with maintenance("restored"):
+        for number in "012":
+            execute(set_aside.replace("$n", number))
+        execute(restore)
+    with maintenance("recovered"):
+        for member in acme.members[0], acme.members[2]:
+            shutil.rmtree(member.volumes["/data"] / "member")
+        execute(recover)
+    acme.stop()
+
+
 def helm_chart():
     bad_values_are_refused()
     run(*deploy("shop"))
     shop = StatefulSet("shop-flotilla")
     shop.add_pods()
     tenants_stay_apart(shop)
+    stopping_waits_for_a_member_that_is_down(shop)
     try_cluster(shop.members, shop.is_ready)
     resizing_keeps_one_cluster(shop)
     secrets_survive()
+    scaling_is_guarded()
+    older_release_is_upgraded()
+    maintenance_follows_the_manual()
 
 
 if os.getpid() != 1:

@@ -54,7 +54,8 @@ if ! systemd-analyze verify ./flotilla.service >findings 2>&1 || [ -s findings ]
 options=$root/etc/flotilla/flotilla.toml
 export FLOTILLA_SECRET=$root/etc/flotilla/secret
 read -r -a start < <(sed -n 's/^ExecStart=//p' flotilla.service)
-mkdir "$root/var/lib/$(sed -n 's/^StateDirectory=//p' "$unit")"
+read -r -a states < <(sed -n 's/^StateDirectory=//p' "$unit")
+mkdir "${states[@]/#/$root/var/lib/}"
 "$flotilla" secret "$FLOTILLA_SECRET" >/dev/null
 sed -i "s|^#secret = \"|secret = \"$root|" "$options"
 mkfifo greeting

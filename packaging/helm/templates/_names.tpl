@@ -5,3 +5,9 @@
 {{- define "flotilla.labels" -}}
 {app.kubernetes.io/name: flotilla, app.kubernetes.io/instance: {{ quote .Release.Name }}}
 {{- end }}
+
+{{- define "flotilla.addresses" }}
+  {{- range until (int .Values.replicas) }}
+    {{- if . }},{{ end }}{{ include "flotilla.name" $ }}-{{ . }}.{{ include "flotilla.domain" $ }}:7481
+  {{- end }}
+{{- end }}

@@ -39,6 +39,10 @@
   {{- end }}
 {{- end }}
 
+{{- if and .Values.archiveClaim (or (regexMatch "(^| )--journal([= ]|$)" (join " " .Values.args)) (hasKey (.Values.settings | default dict) "journal_dir")) }}
+  {{- fail "archiveClaim sets the journal, so args and settings must not" }}
+{{- end }}
+
 {{- /* Members form a new cluster if all that they list are empty. So they must list every member that has a volume. */}}
 {{- range untilStep (int .Values.replicas) 7 1 }}
   {{- $claim := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-%d" $name .) }}

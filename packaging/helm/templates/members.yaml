@@ -1,13 +1,11 @@
 {{- $name := include "flotilla.name" . }}
 {{- $domain := include "flotilla.domain" . }}
 {{- $labels := include "flotilla.labels" . }}
-{{- $cluster := list }}
-{{- range until (int .Values.replicas) }}
-  {{- $cluster = append $cluster (printf "%s-%d.%s:7481" $name . $domain) }}
-{{- end }}
+{{- $stopTimeout := .Values.stopTimeout | default 3600 | int }}
 {{- $hosts := append .Values.hosts $name }}
 {{- range list "" ".svc" ".svc.cluster.local" }}
   {{- $hosts = append $hosts (printf "%s.%s%s" $name $.Release.Namespace .) }}
+  {{- $hosts = append $hosts (printf "$(POD).%s.%s%s" $domain $.Release.Namespace .) }}
 {{- end }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -26,19 +24,26 @@ metadata:
   labels: {{ $labels }}
 spec:
   serviceName: {{ $domain }}
-  replicas: {{ .Values.replicas }}
+  replicas: {{ if .Values.maintenance }}0{{ else }}{{ .Values.replicas }}{{ end }}
   podManagementPolicy: Parallel  # a new cluster forms only when all its members run
   selector:
     matchLabels: {{ $labels }}
   template:
     metadata:
       labels: {{ $labels }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
     spec:
-      terminationGracePeriodSeconds: 900  # a member whose files were removed saves its data while it closes
-      automountServiceAccountToken: false
-      enableServiceLinks: false  # they would list all tenants
-      imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
-      nodeSelector: {{ toJson .Values.nodeSelector }}
+      # After the wait of preStop, a member whose files were removed saves its data while it closes.
+      terminationGracePeriodSeconds: {{ add $stopTimeout 900 }}
+      {{- include "flotilla.pod" . | nindent 6 }}
+      {{- with .Values.topologySpreadConstraints }}
+      topologySpreadConstraints:
+        {{- range . }}
+        - {{ merge (deepCopy .) (hasKey . "labelSelector" | ternary (dict) (dict "labelSelector" (dict "matchLabels" (fromYaml $labels)))) | toJson }}
+        {{- end }}
+      {{- end }}
       {{- if .Values.spread }}
       affinity:
         podAntiAffinity:
@@ -47,24 +52,23 @@ spec:
               labelSelector:
                 matchLabels: {{ $labels }}
       {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 7481
-        runAsGroup: 7481
-        fsGroup: 7481
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+      {{- with .Values.initContainers }}
+      initContainers: {{ toJson . }}
+      {{- end }}
       containers:
         - name: member
-          image: {{ required "name the image of your program, with --set image=NAME:TAG" .Values.image | quote }}
+          {{- include "flotilla.container" . | nindent 10 }}
           command: [{{ quote .Values.program }}, serve, /data/member]
           args:
             - --listen=0.0.0.0:7481
             - --advertise=$(POD).{{ $domain }}:7481
-            - --cluster={{ join "," $cluster }}
+            - --cluster={{ include "flotilla.addresses" . }}
             - --secret=/secret/cluster
             - --http-token=/secret/token
             - --http-hosts={{ join "," $hosts }}
+            {{- if .Values.archiveClaim }}
+            - --journal=/archive
+            {{- end }}
             {{- range $field, $value := .Values.settings }}
             {{- /* Without toJson, a million would be 1e+06. */}}
             - {{ kindIs "string" $value | ternary $value (toJson $value) | printf "--set=%s=%s" $field | quote }}
@@ -72,35 +76,20 @@ spec:
             {{- range .Values.args }}
             - {{ quote . }}
             {{- end }}
-          env:
-            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            - {name: FLOTILLA_SECRET, value: /secret/cluster}  # for `kubectl exec`
-            {{- range .Values.env }}
-            - {{ toJson . }}
-            {{- end }}
           ports: [{name: flotilla, containerPort: 7481}]
           # There is no liveness probe: after a fault the program ends by itself, and a long start must not be cut short.
           readinessProbe:
             httpGet: {path: /readyz, port: 7481}
             periodSeconds: 5
           resources: {{ toJson .Values.resources }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+          # A rolling update ignores the disruption budget, and stops a member even if another one is down.
+          lifecycle:
+            preStop:
+              exec: {command: [{{ quote .Values.program }}, may-stop, --timeout={{ $stopTimeout }}s, --drain=5s]}
           volumeMounts:
-            - {name: data, mountPath: /data}
-            - {name: secret, mountPath: /secret, readOnly: true}
-            - {name: tmp, mountPath: /tmp}  # for `export`
-            {{- range .Values.volumeMounts }}
-            - {{ toJson . }}
-            {{- end }}
+            {{- include "flotilla.mounts" . | nindent 12 }}
       volumes:
-        - {name: secret, secret: {secretName: {{ $name }}, defaultMode: 0440}}
-        - {name: tmp, emptyDir: {}}
-        {{- range .Values.volumes }}
-        - {{ toJson . }}
-        {{- end }}
+        {{- include "flotilla.volumes" . | nindent 8 }}
   volumeClaimTemplates:
     - metadata:
         name: data
