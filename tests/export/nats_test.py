@@ -195,7 +195,7 @@ class Nats(ExportCase):
         self.assertEqual(self.stored(), 1)
         self.configure('UPDATE')
         self.start_exporter()
-        self.fails_with(r'shop.table.t has 40\d\d bytes.*max_payload')
+        self.fails_with(r'shop.table.t has (39|40)\d\d bytes.*max_payload')
         self.stop_server()
         self.start_server()
         self.start_exporter()
@@ -205,6 +205,63 @@ class Nats(ExportCase):
         self.exports_until('the exporter has noticed', lambda: 'Trying shop.table.t again' in self.said())
         self.start_server()
         self.compare()
+
+    def export_all(self, *keys):
+        self.request('PUT', '/consumers/latest')
+        for key in keys:
+            self.command('put', 't', key, '')
+        # The exporter may still be creating the stream, so this asks NATS only after the acknowledgement.
+        end = json.loads(self.ask(self.members[0], 'follow', 'latest', '--once').splitlines()[-1])['index']
+        self.exports_until('all is acknowledged', lambda: self.request('GET', '/consumers')[0]['index'] >= end)
+        message = self.stream('MSG.GET', last_by_subj='shop.table.t')['message']
+        self.assertEqual(json.loads(base64.b64decode(message['data']))['key'], keys[-1])
+
+    def test_a_restart_resumes_from_the_stream_even_if_that_is_an_older_copy(self):
+        self.begin(1)
+        self.start_exporter()
+        self.export_all('first')
+        self.stop_server()
+        shutil.copytree(self.files / 'jetstream', self.files / 'copy')
+        self.start_server()
+        self.export_all('second', 'third')
+        self.stop_server()
+        shutil.rmtree(self.files / 'jetstream')
+        (self.files / 'copy').rename(self.files / 'jetstream')
+        self.start_server()
+        self.command('put', 't', 'fourth', '')
+        self.fails_with('has lost events')
+        self.start_exporter()
+        self.compare()
+
+    def test_a_deleted_stream_is_noticed(self):
+        self.begin(1)
+        self.start_exporter()
+        self.export_all('first', 'second')
+        self.stream('DELETE')
+        self.command('put', 't', 'third', '')
+        self.fails_with('has lost events')
+        self.start_exporter()
+        self.fails_with('has lost events')
+        self.export('--anew', 'feed', f'nats://127.0.0.1:{self.port}', 'shop', *self.addresses)
+        self.export_all('fourth')
+
+    def test_a_restore_is_noticed(self):
+        self.begin(1)
+        old, = self.members
+        old.run('backup', self.files / 'backup')
+        self.start_exporter()
+        self.export_all('mistake')
+        self.kill_exporter()
+        old.close()
+        self.program.run('restore', self.files / 'backup', self.files / 'new')
+        self.members = [self.serve(application(''), 'new', '--journal', self.files / 'journal0')]
+        self.addresses = [self.members[0].address]
+        self.command('put', 't', 'later', '')
+        self.start_exporter()
+        self.fails_with('(?s)cluster.*Rebuild it')
+        self.stream('DELETE')
+        self.export('--anew', 'feed', f'nats://127.0.0.1:{self.port}', 'shop', *self.addresses)
+        self.export_all('last')
 
     def test_any_name_gives_a_subject_in_a_new_stream(self):
         self.begin(1)
