@@ -56,12 +56,18 @@ void judge_journals(const std::vector<MemberHealth>& members, Problems& problems
     if (const std::optional<Error>& failure = journal->failure; failure && *failure == Errc::damaged) {
       problems.push_back({fmt::format("The archive of {} is incomplete: {}.", member.info.address, failure->message()),
                           "Commands go on. `flotilla verify` shows what an archive has."});
+    } else if (failure && *failure == Errc::diverged) {
+      problems.push_back({fmt::format("The archive of {} has a conflict: {}.", member.info.address, failure->message()),
+                          "Commands go on, but a restore needs --branch, and no file expires. Stop the wrong copy, and "
+                          "move its files out of the archive. See docs/journal.md#a-conflict."});
     } else if (failure) {
       problems.push_back(
           {fmt::format("The archive of {} lacks {} entries: {}.", member.info.address, journal->entries_behind,
                        failure->message()),
-           "Commands go on, and the entries wait in its data directory. Repair the archive or make room in "
-           "it, and the member catches up by itself."});
+           *failure == Errc::disk_full
+               ? "Make room on the disk that this message names, and the member catches up by itself."
+               : "Commands go on, and the entries wait in its data directory. Repair the archive, and the member "
+                 "catches up by itself."});
     } else if (!journal->first_index && journal->last_index && member.status->uptime > first_backup_patience) {
       problems.push_back(
           {fmt::format("The archive of {} cannot restore its newest entries, because their backup is not complete.",

@@ -94,4 +94,10 @@ void finish_backup(journal::Journal& journal, const ClusterId& cluster, state::S
   archiver.prune(store.applied_time(), consumed, {});
 }
 
+/// Records that no archive waits for, as in a test copy, do not hold up other work.
+Result<std::uint64_t> reserve_for_optional_work(const journal::Journal* journal, const Options& options) {
+  if (journal == nullptr || !journal->has_archive()) return options.disk_reserve_bytes;
+  return journal->reserve_for_optional_work();
+}
+
 }  // namespace flotilla::datadir

@@ -27,4 +27,7 @@ bool finish_journal(journal::Journal& journal, const ClusterId& cluster);
 /// only briefly might never get a backup.
 void finish_backup(journal::Journal& journal, const ClusterId& cluster, state::Store& store);
 
+/// Returns how many bytes a backup or a compaction must leave free; see journal::DiskBudget. `journal` may be nullptr.
+[[nodiscard]] Result<std::uint64_t> reserve_for_optional_work(const journal::Journal* journal, const Options& options);
+
 }  // namespace flotilla::datadir

@@ -37,7 +37,7 @@ void carry_over(Chain& chain, const Chain& known) {
   for (ArchiveFile& volume : chain.volumes) {
     const auto same = std::ranges::lower_bound(known.volumes, volume.last, {}, &ArchiveFile::last);
     if (same == known.volumes.end() || same->last != volume.last || same->time != volume.time) continue;
-    volume.bytes = same->bytes;
+    if (same->before == volume.before) volume.bytes = same->bytes;
     chain.trusted = std::min(known.trusted, volume.last);
   }
 }
@@ -50,18 +50,19 @@ Span trusted_span(const Chain& chain) {
 
 }  // namespace
 
-Archiver::Archiver(const Parts& parts, NodeId member, const DigestAt& applied, std::uint64_t start_time)
+Archiver::Archiver(const Parts& parts, NodeId member, const DigestAt& applied, Index log_end, std::uint64_t start_time)
     : files_(parts.archive),
       local_(parts.local),
       options_(parts.options),
       lineage_(parts.lineage),
       member_(member),
+      start_log_end_(log_end),
       start_time_(start_time),
       view_{.anchor = {applied.index, applied.digest}} {}
 
 Result<void> Archiver::begin_round(const ClusterId& cluster) {
   cluster_ = cluster;
-  if (is_loaded_) return detect_lost_files();
+  if (is_loaded_) return watch();
   // The first load is left to take(), so the archive is not opened before there is something to write.
   return has_begun_ ? load() : Result<void>();
 }
@@ -123,6 +124,7 @@ Result<std::vector<Chain>> Archiver::list_own() {
     if (done) done = files_.sync_directory(chain.path);
   }
   if (!done) return fail(done.error());
+  infer_successions(*chains);
   return chains;
 }
 
@@ -132,6 +134,9 @@ Result<void> Archiver::load() {
   auto chains = list_own();
   if (!chains) return fail(chains.error());
   std::stable_partition(chains->begin(), chains->end(), [](const Chain& chain) { return chain.is_fetched; });
+  // A run keeps to its chain, even if another writer has begun a later one.
+  const std::string current = has_begun_ && has_own() ? own().path : "";
+  std::stable_partition(chains->begin(), chains->end(), [&](const Chain& chain) { return chain.path != current; });
   std::uint64_t bytes = 0;
   for (Chain& chain : *chains) {
     if (const auto known = std::ranges::find(chains_, chain.path, &Chain::path); known != chains_.end())
@@ -156,11 +161,15 @@ Result<void> Archiver::load() {
   end_.reset();
   fetched_end_.reset();
   knows_removed_ = false;
+  for (const OtherChain& rival : has_own() && own().path == current ? find_rivals() : Succession()) {
+    if (std::ranges::count(rivals_, rival.folder, &OtherChain::folder) == 0) rivals_.push_back(rival);
+  }
+  note_conflicts();
   if (has_own() && !own().volumes.empty()) {
     const auto last = read_volume(files_, own().volume_path(own().volumes.back()), own().volumes.back());
     if (!last && !is_permanent(last.error())) return fail(last.error());
     if (!last) log_line(options_.log_sink, LogLevel::warning, "{}", last.error().message());
-    if (last && !own().wrong_after) end_ = last->last;
+    if (last && !own().wrong_after && !own().is_mixed && rivals_.empty()) end_ = last->last;
     if (last) agreed_ = std::min(last->agreed, last->last.index);
   }
   is_loaded_ = true;
@@ -199,7 +208,13 @@ Result<void> Archiver::take_own(const SpoolItem& item) {
   check_invariants();
   FLOTILLA_ASSERT(end_ ? volume.before.index <= end_->index : own().volumes.empty());
   volume.agreed = std::max(agreed_, std::min(volume.agreed, volume.last.index));
+  attempted_through_ = std::max(attempted_through_, volume.last.index);
   if (auto written = append_to(own(), volume); !written) return written;
+  has_written_ = has_written_ || item.number != 0;
+  if (!end_) {
+    rivals_.clear();
+    note_conflicts();
+  }
   end_ = volume.last;
   agreed_ = volume.agreed;
   bytes_since_backup_ += disk_bytes(own().volumes.back().bytes);
@@ -234,6 +249,11 @@ Result<bool> Archiver::continues(const SpoolItem& item) {
   if (has_expired && log_reaches_end) return true;
   const bool is_exact = differing > volume.before.index;
   const Index shared = is_exact ? differing.previous() : differing;
+  // The directory cannot have been replaced while this run wrote the chain, so another process has written there too.
+  if (has_written_ && !is_same_entry) {
+    rivals_.push_back({OtherChain::Kind::rival, std::string(own().folder()), shared});
+    return false;
+  }
   return (is_same_entry && log_reaches_end ? invalidate_after({}) : record_old_copy(item, shared, is_exact)).map([] {
     return false;
   });
@@ -273,14 +293,34 @@ Result<void> Archiver::begin_chain(const SpoolItem& item) {
     if (auto recorded = record_old_copy(item, begin, false); !recorded) return recorded;
   }
   // The last attempt may have made the folder, but no volume.
-  const bool is_begun = has_own() && own().volumes.empty() && own().backups.empty() && own().begin == begin;
+  const bool is_begun =
+      has_own() && !own().is_mixed && own().volumes.empty() && own().backups.empty() && own().begin == begin;
   Chain chain = is_begun ? own() : next_chain(begin, false);
   chain.lineage = lineage_.forks();
+  Succession succession = next_succession(written_chains(), chain, start_log_end_);
+  if (has_own() && own().is_mixed)
+    rivals_.push_back({OtherChain::Kind::rival, std::string(own().folder()), own().usable_end().last});
+  for (const OtherChain& rival : rivals_) {
+    std::erase_if(succession, [&](const OtherChain& one) { return one.folder == rival.folder; });
+    succession.push_back(rival);
+  }
+  chain.succession = succession;
   Result<void> done = make_folder(files_, chain.path);
+  if (done)
+    done = files::write_file_durably(files_, fmt::format("{}/{}", chain.path, succession_name),
+                                     succession_text(succession));
   if (done && !chain.lineage.empty()) done = write_lineage(files_, chain.path, chain.lineage);
-  if (!done || is_begun) return done;
+  if (!done) return done;
+  if (is_begun) {
+    const std::lock_guard lock(mutex_);
+    own() = std::move(chain);
+    return {};
+  }
   const Index archived_through = !has_own() ? Index() : own().volumes.empty() ? own().begin : own().usable_end().last;
-  if (const auto fork = has_own() ? chain.fork_from(own()) : std::nullopt) {
+  if (!rivals_.empty()) {
+    report_gap(
+        "the journal of this member begins a new folder, because a copy of the member writes to the same archive");
+  } else if (const auto fork = has_own() ? chain.fork_from(own()) : std::nullopt) {
     report_gap(
         fmt::format("the journal of this member begins a new branch ({}), and keeps the abandoned one", fork->text()));
   } else if (has_own() && archived_through >= begin) {
@@ -295,6 +335,7 @@ Result<void> Archiver::begin_chain(const SpoolItem& item) {
   }
   end_.reset();
   agreed_ = {};
+  attempted_through_ = {};
   has_archive_note_ = false;
   const std::lock_guard lock(mutex_);
   chains_.push_back(std::move(chain));
@@ -302,7 +343,7 @@ Result<void> Archiver::begin_chain(const SpoolItem& item) {
 }
 
 /// Chain numbers continue from the note in the data directory, even in a new archive. If they started again and the old
-/// archive were merged in later, its higher numbers would make the newer chains look abandoned.
+/// archive were merged in later, two chains could have the same folder.
 Chain Archiver::next_chain(Index begin, bool is_fetched) const {
   const std::string note = files::read_file(local_, archive_note_path(options_.data_dir)).value_or("");
   std::uint64_t number = 0;
@@ -341,8 +382,11 @@ Result<void> Archiver::append_to(Chain& chain, const Volume& volume) {
   const std::lock_guard lock(mutex_);
   // The first digest of a chain may link other chains to the history.
   if (chain.volumes.empty()) ++view_.revision;
-  chain.volumes.push_back(file);
+  const std::size_t known = chain.covered.size();
+  chain.add_volume(file);
   status_.bytes += disk_bytes(file.bytes);
+  for (std::size_t at = known; at < chain.covered.size(); ++at) status_.bytes -= disk_bytes(chain.covered[at].bytes);
+  chain.unmeasured = std::min(chain.unmeasured, chain.volumes.size());
   return {};
 }
 

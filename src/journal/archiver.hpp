@@ -1,13 +1,13 @@
 // The archiver writes and removes the files that one member has in the archive.
 //
 // It appends each volume from the spool to the member's current chain, as long as their digests show the same history.
-// Otherwise it begins a new chain, and never changes a volume. For example, if the current chain ends at entry 30:
+// Otherwise it begins a new chain. For example, if the current chain ends at entry 30:
 // - (30, 40] with the same digest at 30 is appended.
 // - (20, 30] with the same digest at 30 is skipped. A restart has applied these entries again.
 // - (50, 60] begins a new chain, and the entries 31 to 50 are a gap.
 // - (20, 40] with another digest at 30 begins a new chain too. If the member has computed other effects for the same
 //   log entries, the unconfirmed end of the old chain is invalidated. If the entries themselves differ, the data
-//   directory was replaced by an old copy, and the lineage gets a fork.
+//   directory was replaced by an old copy. The lineage then gets a fork, and the new chain ends the earlier ones.
 //
 // Volumes that were fetched from other members go into separate chains.
 //
@@ -44,8 +44,8 @@ class Archiver {
     const Options& options;
     OwnLineage& lineage;
   };
-  /// `start_time`: see Journal::Start::time.
-  Archiver(const Parts& parts, NodeId member, const DigestAt& applied, std::uint64_t start_time);
+  /// Journal::Start explains the other arguments.
+  Archiver(const Parts& parts, NodeId member, const DigestAt& applied, Index log_end, std::uint64_t start_time);
 
   // Defined in archiver.cpp. A round calls begin_round(), take() for each item, and end_round(). After an error, the
   // next round may pass the last item again.
@@ -61,7 +61,7 @@ class Archiver {
   std::optional<std::string> begin_backup();
   /// The backup keeps its temporary name until a round has archived its entry.
   void backup_ended(const Result<void>& result);
-  /// Measures a few files, and removes a few expired ones of this member and of `removed` members. Returns whether more
+  /// Measures a few files, removes a few expired ones of this member and of `removed` members, and merges a few. Returns whether more
   /// such work is left. RetentionInput explains `time` and `consumed`.
   bool prune(std::uint64_t time, Index consumed, const std::set<NodeId>& removed);
 
@@ -107,11 +107,21 @@ class Archiver {
   void report_gap(std::string text);
   Chain next_chain(Index begin, bool is_fetched) const;
   std::string own_prefix() const;
-  Result<void> detect_lost_files();
   Result<void> publish_backup();
   bool measure();
   bool list_removed_chain(const std::set<NodeId>& removed);
   bool remove_oldest(Chain& chain, const Expiry& expiry);
+  // Defined in watching.cpp.
+  Result<void> watch();
+  bool has_changed();
+  std::vector<const Chain*> written_chains() const;
+  Succession find_rivals() const;
+  void note_conflicts();
+  // Defined in merging.cpp. merge() returns whether there may be more to do.
+  bool merge(std::uint64_t time);
+  Index merge_parts(Chain& chain, const std::vector<ArchiveFile>& parts);
+  bool remove_covered(Chain& chain);
+
   bool has_own() const { return !chains_.empty() && chains_.back().member == member_ && !chains_.back().is_fetched; }
   /// The current chain, which is the newest with the member's own records. Requires: has_own().
   Chain& own() {
@@ -125,11 +135,13 @@ class Archiver {
   const Options& options_;
   OwnLineage& lineage_;
   const NodeId member_;
+  const Index start_log_end_;
   const std::uint64_t start_time_;
   ClusterId cluster_;
   bool is_loaded_ = false;
   bool has_archive_note_ = false;        ///< the data directory names this archive
   bool has_begun_ = false;               ///< this run has taken an item with own records
+  bool has_written_ = false;             ///< it has archived a record that it has made itself
   bool knows_removed_ = false;           ///< chains_ includes the chains of removed members
   std::optional<DigestAt> end_;          ///< the end of own(); unset if nothing may be appended to it
   Index agreed_;                         ///< Volume::agreed of the last volume of own()
@@ -137,7 +149,9 @@ class Archiver {
   std::optional<DigestAt> fetched_end_;  ///< the end of the chain in `fetched_path_`
   std::string fetched_path_;             ///< the chain that got the last fetched volume
   std::uint64_t bytes_since_backup_ = 0;
-  std::size_t probes_ = 0;  ///< how many volumes detect_lost_files() has looked for
+  Index attempted_through_;         ///< this run has written no later entry to own(), not even with a call that failed
+  Succession rivals_;               ///< the other writers that the next chain must name
+  std::size_t listing_credit_ = 0;  ///< see has_changed()
   std::optional<PendingBackup> pending_backup_;
   mutable std::mutex mutex_;
   // Changed under mutex_:
@@ -145,6 +159,7 @@ class Archiver {
   View view_;
   Status::Journal status_;
   Index held_before_;
+  std::optional<Error> conflict_;
   std::optional<Error> backup_failure_;
   std::optional<Error> removal_failure_;
 };

@@ -7,12 +7,6 @@
 #include "base/assert.hpp"
 
 namespace flotilla::journal {
-namespace {
-
-/// Volumes are kept this small because a reader loads a whole one into memory.
-constexpr std::size_t volume_bytes = 4U << 20;
-
-}  // namespace
 
 void Backlog::committed(const Commit& commit) {
   const std::lock_guard lock(mutex_);
@@ -20,7 +14,7 @@ void Backlog::committed(const Commit& commit) {
   if (records.size() > room_.size()) {
     seal_newest();
     try {
-      const std::size_t bytes = std::max(records.size(), std::min(volume_bytes, bytes_max_ / 8));
+      const std::size_t bytes = std::max(records.size(), std::min(volume_bytes_max, bytes_max_ / 8));
       memory_ = SharedBytes::of(bytes, [&](char* begin) { room_ = {begin, bytes}; });
     } catch (const std::bad_alloc&) {
       room_ = {};

@@ -32,7 +32,7 @@ Journal::Journal(files::FileSystem& files, Options options, const Start& start)
       lineage_(files, options_.data_dir),
       backlog_(options_.journal_memory_bytes_max),
       spool_(files, options_),
-      archiver_({archive_files(), files, options_, lineage_}, start.member, start.applied, start.time),
+      archiver_({archive_files(), files, options_, lineage_}, start.member, start.applied, start.log_end, start.time),
       finder_({reading_ ? *reading_ : files, files, options_, lineage_}, archiver_),
       drained_through_(start.applied.index) {}
 

@@ -76,6 +76,8 @@ class Journal {
   Result<void> spool_fetched(Volume volume);
   /// Whether the spool has room for fetched volumes.
   bool has_room() const { return spool_.state().has_room; }
+  /// See DiskBudget::reserve_for_optional_work().
+  Result<std::uint64_t> reserve_for_optional_work() const { return spool_.reserve_for_optional_work(); }
   /// Lets the spool keep some archived volumes with entries after `consumed`, so that consumers that keep up do not
   /// depend on the archive.
   void keep_after(Index consumed) { consumed_ = consumed; }

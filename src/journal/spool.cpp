@@ -14,10 +14,11 @@ namespace {
 
 /// The file name endings, in the order of SpoolItem::Kind.
 constexpr std::array<std::string_view, 4> spool_item_suffixes{".own", ".fetched", ".mark", ".kept"};
-/// A lack of disk space never shrinks the spool below this size, because volumes must still get through to the archive.
-constexpr std::uint64_t spool_bytes_min = 16U << 20;
 /// Kept items take at most the spool's size divided by this.
 constexpr std::uint64_t kept_divisor = 16;
+constexpr std::size_t kept_files_max = 128;
+/// Appending makes no item larger than the spool's size divided by this, because a full spool drops whole items.
+constexpr std::uint64_t item_divisor = 8;
 
 /// The entries of the item that are trusted.
 Span span_of(const SpoolItem& item) {
@@ -38,8 +39,8 @@ Spool::Spool(files::FileSystem& files, const Options& options)
     : files_(files),
       folder_(options.data_dir / spool_name),
       bytes_max_(options.journal_spool_bytes_max),
-      reserve_bytes_(options.disk_reserve_bytes),
-      room_bytes_(bytes_max_) {}
+      budget_(files, options),
+      room_{bytes_max_, UINT64_MAX} {}
 
 std::string Spool::path_of(const File& file) const {
   const Volume& volume = file.item.volume;
@@ -145,26 +146,27 @@ Result<void> Spool::discard(Queue& queue, std::uint64_t sequence, std::string_vi
   return {};
 }
 
-/// Removes items until one of this weight fits. Of the space that the spool could use above the disk reserve, it leaves
-/// half to the database, because a full disk would stop the commands.
-Result<void> Spool::make_room(std::uint64_t weight) {
-  const std::uint64_t half = files_.free_bytes(folder_).value_or(UINT64_MAX) / 2 + (waiting_.bytes + kept_.bytes) / 2;
-  const std::uint64_t room = std::min(bytes_max_, std::max(spool_bytes_min, half - std::min(half, reserve_bytes_ / 2)));
+/// Removes items until there is this much room for more.
+Result<void> Spool::make_room(const DiskBudget::Space& wanted) {
+  const auto file_count = [&] { return waiting_.files.size() + kept_.files.size(); };
+  DiskBudget::Space room = budget_.spool_limit({waiting_.bytes + kept_.bytes, file_count()});
+  room.bytes = std::min(room.bytes, bytes_max_);
   {
     const std::lock_guard lock(mutex_);
-    room_bytes_ = room;
+    room_ = room;
   }
+  const auto lacks_inodes = [&] { return file_count() + wanted.inodes > room.inodes; };
   Result<void> done;
-  while (done && waiting_.weight + kept_.weight + weight > room) {
+  while (done && (waiting_.weight + kept_.weight + wanted.bytes > room.bytes || lacks_inodes())) {
     const auto oldest = std::ranges::find_if(
         waiting_.files, [](const auto& one) { return one.second.item.kind != SpoolItem::Kind::invalidation; });
     if (!kept_.files.empty()) {
       done = discard(kept_, kept_.files.begin()->first);
-    } else if (oldest != waiting_.files.end()) {
-      done =
-          discard(waiting_, oldest->first,
-                  room == bytes_max_ ? "they had to wait for the archive, and exceeded Options::journal_spool_bytes_max"
-                                     : "they had to wait for the archive, and the disk of the data was nearly full");
+    } else if (oldest != waiting_.files.end() && (wanted.inodes > 0 || waiting_.files.size() > 1)) {
+      done = discard(waiting_, oldest->first,
+                     room.bytes == bytes_max_ && !lacks_inodes()
+                         ? "they had to wait for the archive, and exceeded Options::journal_spool_bytes_max"
+                         : "they had to wait for the archive, and the disk of the data was nearly full");
     } else {
       break;
     }
@@ -172,24 +174,63 @@ Result<void> Spool::make_room(std::uint64_t weight) {
   return done;
 }
 
+/// Puts the records of the newest waiting items in front of those of `item`. Returns their sequence numbers, the newest
+/// first. Only items of this run qualify, because they have the same trust and the same `log_end`.
+std::vector<std::uint64_t> Spool::absorb_newest(SpoolItem& item) const {
+  const std::uint64_t item_bytes_max = std::min<std::uint64_t>(volume_bytes_max, bytes_max_ / item_divisor);
+  std::vector<std::uint64_t> absorbed;
+  std::vector<Volume> volumes{item.volume};
+  std::uint64_t bytes = item.volume.records.size();
+  for (auto at = waiting_.files.rbegin(); at != waiting_.files.rend() && at->first > handed_out_; ++at) {
+    const File& file = at->second;
+    const bool is_alike = file.item.kind == item.kind && file.item.trusted == no_end && item.trusted == no_end &&
+                          file.item.log_end == item.log_end && (file.item.number == 0) == (item.number == 0);
+    const bool is_small = file.bytes <= std::max(2 * bytes, disk_bytes(0)) && file.bytes + bytes <= item_bytes_max;
+    if (!is_alike || !is_small || !item.gap_reason.empty() || file.item.volume.last != volumes.front().before) break;
+    auto volume = read_volume(files_, path_of(file));
+    if (!volume || !can_merge(*volume, volumes.front())) break;
+    volumes.insert(volumes.begin(), std::move(*volume));
+    bytes += file.bytes;
+    item.gap_reason = file.item.gap_reason;
+    absorbed.push_back(at->first);
+  }
+  if (!absorbed.empty()) item.volume = merge_volumes(volumes);
+  return absorbed;
+}
+
+/// Each removal is durable before the next, so what a crash leaves has no hole, and only repeats records.
+Result<void> Spool::remove_absorbed(const std::vector<std::uint64_t>& absorbed) {
+  for (const std::uint64_t sequence : absorbed) {
+    if (auto removed = files::remove_if_exists(files_, path_of(waiting_.files.at(sequence))); !removed) return removed;
+    erase(waiting_, sequence);
+    if (auto synced = files_.sync_directory(folder_); !synced) return synced;
+  }
+  return {};
+}
+
 Result<void> Spool::add(SpoolItem item) {
   FLOTILLA_ASSERT(item.kind != SpoolItem::Kind::kept);
   FLOTILLA_ASSERT(item.kind != SpoolItem::Kind::invalidation || item.volume.records.empty());
+  const std::lock_guard changing(change_mutex_);
+  Result<void> done = has_folder_ ? Result<void>() : files_.make_directory(folder_);
+  if (done && !has_folder_) done = files_.sync_directory(files::directory_of(folder_));
+  if (done) done = make_room({weight_of({{}, item.volume.records.size()}), 1});
+  const std::vector<std::uint64_t> absorbed = done ? absorb_newest(item) : std::vector<std::uint64_t>();
   const std::string head = encode_head(item.volume);
   const SharedBytes records = std::exchange(item.volume.records, {});
   item.volume.schema.reset();
-  const std::lock_guard changing(change_mutex_);
   item.sequence = ++sequence_;
   const File file{std::move(item), head.size() + records.size()};
-  Result<void> done = has_folder_ ? Result<void>() : files_.make_directory(folder_);
-  if (done && !has_folder_) done = files_.sync_directory(files::directory_of(folder_));
-  if (done) done = make_room(weight_of(file));
   if (done) done = write_volume(files_, path_of(file), head, records.view());
   has_folder_ = done.has_value();
-  if (done) insert(file);
-  // The file may exist despite the error, and the next start would then archive it out of order.
-  if (!done) static_cast<void>(files_.remove(path_of(file)));
-  return done;
+  if (!done) {
+    // The file may exist despite the error, and the next start would then archive it out of order.
+    static_cast<void>(files_.remove(path_of(file)));
+    return done;
+  }
+  insert(file);
+  static_cast<void>(remove_absorbed(absorbed));  // those that stay are archived twice
+  return {};
 }
 
 void Spool::distrust_after(Index last_valid) {
@@ -217,6 +258,7 @@ Result<std::optional<SpoolItem>> Spool::next(std::uint64_t after) {
     auto volume = item.kind == SpoolItem::Kind::invalidation ? item.volume : read_volume(files_, path_of(at->second));
     if (volume) {
       item.volume = std::move(*volume);
+      handed_out_ = std::max(handed_out_, item.sequence);
       if (!last_loss_.empty()) item.gap_reason = last_loss_;
       return item;
     }
@@ -247,10 +289,12 @@ Result<void> Spool::archived(std::uint64_t sequence, Index consumed) {
 
 Result<void> Spool::release(Index consumed) {
   const std::lock_guard changing(change_mutex_);
-  Result<void> done;
+  Result<void> done = waiting_.files.empty() ? Result<void>() : make_room({});
   while (done && !kept_.files.empty()) {
     const SpoolItem& oldest = kept_.files.begin()->second.item;
-    if (span_of(oldest).last > consumed && kept_.bytes <= room_bytes_ / kept_divisor) break;
+    if (span_of(oldest).last > consumed && kept_.bytes <= room_.bytes / kept_divisor &&
+        kept_.files.size() <= kept_files_max)
+      break;
     done = discard(kept_, oldest.sequence);
   }
   return done;
@@ -266,14 +310,17 @@ std::optional<Spool::File> Spool::find(Index position) const {
   return std::nullopt;
 }
 
-/// A missing or damaged file is no error here. It has usually just moved to the archive, where the caller looks next.
+/// A missing or damaged file is no error here. Its records have usually just moved to a newer item, or to the archive,
+/// where the caller looks next.
 Result<std::optional<Found>> Spool::read(Index position) const {
-  const std::optional<File> file = find(position);
-  if (!file) return std::nullopt;
-  auto volume = read_volume(files_, path_of(*file));
-  if (volume) return Found{std::move(*volume), span_of(file->item).last};
-  if (is_permanent(volume.error())) return std::nullopt;
-  return fail(volume.error());
+  std::uint64_t tried = 0;
+  for (auto file = find(position); file && file->item.sequence != tried; file = find(position)) {
+    auto volume = read_volume(files_, path_of(*file));
+    if (volume) return Found{std::move(*volume), span_of(file->item).last};
+    if (!is_permanent(volume.error())) return fail(volume.error());
+    tried = file->item.sequence;
+  }
+  return std::nullopt;
 }
 
 std::vector<Span> Spool::spans() const {
@@ -287,9 +334,17 @@ std::vector<Span> Spool::spans() const {
 
 Spool::State Spool::state() const {
   const std::lock_guard lock(mutex_);
-  State state{waiting_.bytes, waiting_.weight < room_bytes_ / 2, lost_through_};
+  State state{waiting_.bytes, waiting_.weight < room_.bytes / 2 && waiting_.files.size() < room_.inodes / 2,
+              lost_through_};
   for (const auto& [sequence, last_valid] : invalidations_) state.wrong_after = std::min(state.wrong_after, last_valid);
   return state;
+}
+
+Result<std::uint64_t> Spool::reserve_for_optional_work() const {
+  std::unique_lock lock(mutex_);
+  const DiskBudget::Space waiting{waiting_.bytes, waiting_.files.size()};
+  lock.unlock();
+  return budget_.reserve_for_optional_work(waiting);
 }
 
 }  // namespace flotilla::journal

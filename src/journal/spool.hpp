@@ -2,8 +2,12 @@
 // wait for the spool, so commands go on while the archive is slow or unmounted. FORMAT.md#the-spool
 //
 // Each item is one file, and its sequence number is its place in the queue. Once the archive has an item, its file is
-// removed, or renamed to "kept" if a consumer has yet to read it. When the spool is full, it first removes kept items.
+// removed, or renamed to "kept" if a consumer has yet to read it. When the spool is full (disk_budget.hpp), it first removes kept items.
 // Then it drops the oldest waiting ones, which leaves a gap.
+//
+// While items wait, new records are appended to the newest ones. The result is written as a new file, so that a crash
+// cannot tear an item, and every release can read it. An item is only rewritten if it is at most twice as large as what
+// follows it, so each record is rewritten a few times, and there are few small files.
 //
 // The spool can outlive the database that filled it, so each item has a limit up to which it is trusted. For example,
 // let the spool hold (0, 20] and (20, 30], with the entries up to 20 confirmed, when a snapshot at entry 70 replaces
@@ -27,6 +31,7 @@
 #include <vector>
 
 #include "flotilla/options.hpp"
+#include "journal/disk_budget.hpp"
 #include "journal/volume.hpp"
 
 namespace flotilla::journal {
@@ -69,6 +74,7 @@ class Spool {
   /// Notes that the archive has this item. The spool keeps it if it has own records after the entry `consumed`.
   [[nodiscard]] Result<void> archived(std::uint64_t sequence, Index consumed);
   /// Removes the oldest kept items while consumers have read them, or while kept items exceed their share of the spool.
+  /// It also gives up space that commands need by now.
   [[nodiscard]] Result<void> release(Index consumed);
 
   /// Returns a volume with a trusted record of the entry after `position`, or nullopt if there is none.
@@ -83,6 +89,8 @@ class Spool {
     Index wrong_after = no_end;  ///< the lowest entry of `invalidations_`
   };
   State state() const;
+  /// See DiskBudget::reserve_for_optional_work(). It waits for the disk, but not for a change of the spool.
+  [[nodiscard]] Result<std::uint64_t> reserve_for_optional_work() const;
 
  private:
   struct File {
@@ -98,7 +106,9 @@ class Spool {
   std::optional<File> parse(const std::string& name) const;
   std::optional<File> find(Index position) const;
   Result<void> find_trusted(std::map<std::uint64_t, File>& found, DigestAt anchor) const;
-  Result<void> make_room(std::uint64_t weight);
+  std::vector<std::uint64_t> absorb_newest(SpoolItem& item) const;
+  Result<void> remove_absorbed(const std::vector<std::uint64_t>& absorbed);
+  Result<void> make_room(const DiskBudget::Space& wanted);
   Result<void> discard(Queue& queue, std::uint64_t sequence, std::string_view why = {});
   std::uint64_t weight_of(const File& file) const;
   void insert(const File& file);
@@ -107,18 +117,19 @@ class Spool {
   files::FileSystem& files_;
   const std::string folder_;
   const std::uint64_t bytes_max_;
-  const std::uint64_t reserve_bytes_;
+  const DiskBudget budget_;
   std::mutex change_mutex_;  ///< is held while the files change
   bool has_folder_ = false;
   std::uint64_t sequence_ = 0;
-  std::string_view last_loss_;  ///< why volumes were dropped since the last own one was archived
+  std::uint64_t handed_out_ = 0;  ///< the newest item that next() has returned, which the archiver may be writing
+  std::string_view last_loss_;    ///< why volumes were dropped since the last own one was archived
   mutable std::mutex mutex_;
   // These are changed under both mutexes, so either one is enough to read them:
   Queue waiting_;
   Queue kept_;
   /// The invalidations of this run that the archive has not got yet: the last valid entry for each sequence number.
   std::map<std::uint64_t, Index> invalidations_;
-  std::uint64_t room_bytes_;  ///< the current limit, which is below `bytes_max_` if the disk is nearly full
+  DiskBudget::Space room_;  ///< the current limit, which is below `bytes_max_` if the disk is nearly full
   Index lost_through_;
 };
 

@@ -1,8 +1,6 @@
-// The part of the Archiver that runs between volumes: backups, file sizes, retention, and the search for lost files.
+// The part of the Archiver that runs between volumes: backups, file sizes and retention.
 #include <algorithm>
 #include <utility>
-
-#include <fmt/format.h>
 
 #include "journal/archiver.hpp"
 
@@ -12,7 +10,6 @@ namespace {
 // These limit the file operations of one call, so that they do not delay the next volume for long.
 constexpr unsigned removals_max = 64;
 constexpr unsigned measures_max = 32;
-constexpr std::size_t probes_max = 16;
 
 /// A file that cannot be measured counts as one block.
 std::uint64_t size_of(files::FileSystem& files, const std::string& path) {
@@ -21,24 +18,6 @@ std::uint64_t size_of(files::FileSystem& files, const std::string& path) {
 }
 
 }  // namespace
-
-/// Notices if another program has removed files of the current chain. There can be millions, so each call only probes
-/// the oldest and the newest backup and the next few volumes.
-Result<void> Archiver::detect_lost_files() {
-  if (!has_own()) return {};
-  const Chain& chain = own();
-  std::vector<std::string> paths;
-  if (!chain.backups.empty())
-    paths = {chain.backup_path(chain.backups.back()), chain.backup_path(chain.backups.front())};
-  for (std::size_t left = std::min(probes_max, chain.volumes.size()); left > 0; --left)
-    paths.push_back(chain.volume_path(chain.volumes[probes_++ % chain.volumes.size()]));
-  const auto is_gone = [&](const std::string& path) { return !files_.exists(path).value_or(false); };
-  const auto gone = std::ranges::find_if(paths, is_gone);
-  if (gone == paths.end()) return {};
-  return load().map([&] {
-    if (is_gone(*gone)) report_gap(fmt::format("files of the archive have disappeared, such as {}", *gone));
-  });
-}
 
 std::optional<std::string> Archiver::begin_backup() {
   if (pending_backup_ || !end_) return std::nullopt;
@@ -136,6 +115,8 @@ bool Archiver::list_removed_chain(const std::set<NodeId>& removed) {
 bool Archiver::prune(std::uint64_t time, Index consumed, const std::set<NodeId>& removed) {
   if (!end_ || !is_loaded_) return false;
   const bool is_measuring = measure();
+  // In a conflict, some of the files belong to the other writer.
+  if (conflict_) return is_measuring;
   const bool is_listing = list_removed_chain(removed);
   const std::uint64_t expired = expired_until(chains_, time, options_);
   for (unsigned removals = 0; removals < removals_max; ++removals) {
@@ -146,9 +127,11 @@ bool Archiver::prune(std::uint64_t time, Index consumed, const std::set<NodeId>&
       return expiry && !chain.volumes.empty() && chain.volumes.front().is_older_than(expiry->base) &&
              chain.volumes.front().last > expiry->through;
     };
-    const std::lock_guard lock(mutex_);
-    held_before_ = expiry && std::ranges::any_of(chains_, is_held) ? expiry->base.last : Index();
-    return is_measuring || is_listing;
+    {
+      const std::lock_guard lock(mutex_);
+      held_before_ = expiry && std::ranges::any_of(chains_, is_held) ? expiry->base.last : Index();
+    }
+    return is_measuring || is_listing || merge(time);
   }
   return true;
 }
@@ -199,7 +182,9 @@ Index Archiver::held_before() const {
 Status::Journal Archiver::report() const {
   const std::lock_guard lock(mutex_);
   Status::Journal status = status_;
-  status.failure = view_.failure ? view_.failure : backup_failure_ ? backup_failure_ : removal_failure_;
+  for (const auto* const failure : {&view_.failure, &conflict_, &backup_failure_, &removal_failure_}) {
+    if (!status.failure) status.failure = *failure;
+  }
   if (!has_own() || chains_.back().volumes.empty()) return status;
   const Chain& chain = chains_.back();
   status.last_index = chain.usable(chain.volumes.back().last);
@@ -207,6 +192,7 @@ Status::Journal Archiver::report() const {
   if (first == chain.backups.end() || first->last > status.last_index) return status;
   status.first_index = first->last;
   status.backup_index = chain.backups.back().last;
+  status.backup_time = std::chrono::milliseconds(chain.backups.back().time / 1000);
   return status;
 }
 

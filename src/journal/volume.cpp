@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <xxhash.h>
 
+#include "base/assert.hpp"
 #include "base/codec.hpp"
 #include "state/values/stored_schema.hpp"
 
@@ -131,6 +132,41 @@ Volume Volume::truncated_after(Index index) const {
   });
   part.records = records.slice(0, bytes);
   return part;
+}
+
+bool can_merge(const Volume& first, const Volume& next) {
+  if (first.records.empty() || next.last.index <= first.last.index || !next.has_digest(first.last)) return false;
+  bool changes_schema = false;
+  first.each([&](Index, state::EffectRecord record, std::string_view) {
+    for (state::EffectOp op; state::take_op(record.ops, op);)
+      changes_schema = changes_schema || op.kind == state::EffectOp::Kind::schema;
+    return !changes_schema;
+  });
+  return !changes_schema;
+}
+
+Volume merge_volumes(std::span<const Volume> volumes) {
+  FLOTILLA_ASSERT(!volumes.empty());
+  Volume merged{volumes.front().before, volumes.front().before};
+  const auto schema = std::make_shared<state::StoredSchema>();
+  std::string records;
+  for (const Volume& volume : volumes) {
+    // After a restart, a volume can repeat entries of the previous one.
+    volume.each([&](Index index, const state::EffectRecord&, std::string_view bytes) {
+      if (index > merged.last.index) records += bytes;
+      return true;
+    });
+    merged.last = volume.last;
+    merged.time = volume.time;
+    merged.agreed = std::max(merged.agreed, volume.agreed);
+    if (!volume.schema) continue;
+    for (const auto& [name, table] : volume.schema->tables()) {
+      if (schema->find(name) == nullptr) schema->set(name, table->stored);
+    }
+  }
+  merged.schema = schema;
+  merged.records = SharedBytes(std::move(records));
+  return merged;
 }
 
 std::uint64_t disk_bytes(std::uint64_t length) {

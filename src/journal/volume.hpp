@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,6 +31,9 @@ namespace flotilla::journal {
 
 /// As an upper limit, this means that there is none.
 inline constexpr Index no_end{UINT64_MAX};
+
+/// Volumes are kept this small because a reader loads a whole one into memory. Only a single batch can make one larger.
+inline constexpr std::size_t volume_bytes_max = 4U << 20;
 
 /// The entries after `before`, up to `last`.
 struct Span {
@@ -78,6 +82,11 @@ struct Volume {
   /// Returns a copy without the records after `index`. Requires: `index` is above `before`, or the volume is empty.
   Volume truncated_after(Index index) const;
 };
+
+/// Whether `next` continues `first`, and one schema describes the records of both.
+bool can_merge(const Volume& first, const Volume& next);
+/// Returns one volume with the entries of all. Requires: can_merge() holds for each volume and the next.
+Volume merge_volumes(std::span<const Volume> volumes);
 
 /// The result of a read of the journal.
 struct Found {

@@ -24,6 +24,7 @@ class ArchiveCheck {
       if (!divergent.is_abandoned)
         report_.problems.push_back(fmt::format("{} than {}", divergent.text(), branch.chains.front().path));
     }
+    if (branch.mixed) report_.problems.push_back(branch.mixed->mixture_text());
     for (const journal::Chain& chain : branch.chains) {
       live_[chain.path] = chain.usable_end().last;
       for (const journal::ArchiveFile& volume : chain.volumes) digests_[chain.usable(volume.last)];
@@ -31,6 +32,7 @@ class ArchiveCheck {
     }
     for (const journal::Chain& chain : chains) {
       find_missing(chain);
+      note(journal::read_succession(files_, chain.path).map([](const journal::Succession&) {}));
       note(journal::read_lineage(files_, chain.path).map([](const journal::Lineage&) {}));
       for (const journal::Fork& fork : chain.lineage) {
         if (std::ranges::count(report_.forks, fork) == 0) report_.forks.push_back(fork);
@@ -150,11 +152,12 @@ class ArchiveCheck {
 
 }  // namespace
 
-Result<ArchiveReport> check_archive(files::FileSystem& files, const std::string& archive, const ClusterId& cluster) {
-  const auto branch = journal::live_branch(files, archive, cluster);
-  if (!branch) return fail(branch.error());
+Result<ArchiveReport> check_archive(files::FileSystem& files, const std::string& archive, const ClusterId& cluster,
+                                    std::string_view branch) {
+  const auto live = journal::live_branch(files, archive, cluster, {}, branch);
+  if (!live) return fail(live.error());
   return journal::list_chains(files, archive, cluster).map([&](const auto& chains) {
-    return ArchiveCheck(files, cluster).run(chains, *branch);
+    return ArchiveCheck(files, cluster).run(chains, *live);
   });
 }
 

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "journal/branch.hpp"
@@ -25,7 +26,8 @@ struct ArchiveReport {
   std::vector<journal::Branch::DivergentChain> abandoned = {};
 };
 
+/// `branch` is a folder of the branch to check, as for journal::live_branch().
 [[nodiscard]] Result<ArchiveReport> check_archive(files::FileSystem& files, const std::string& archive,
-                                                  const ClusterId& cluster);
+                                                  const ClusterId& cluster, std::string_view branch = {});
 
 }  // namespace flotilla::repair

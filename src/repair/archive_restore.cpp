@@ -32,10 +32,15 @@ class ArchiveRestorer {
         newest_(chains_.empty() ? ArchiveFile() : chains_.front().usable_end()) {
     target_ = {
         {}, wanted.index.value_or(wanted.time ? journal::no_end : newest_.last), wanted.time.value_or(UINT64_MAX)};
-    if (branch_.is_abandoned) target_.last = std::min(target_.last, newest_.last);
+    if (branch_.abandoned_after) target_.last = std::min(target_.last, newest_.last);
   }
 
   Result<RestoredMoment> run(const std::filesystem::path& data_dir, const std::filesystem::path& directory) {
+    if (const auto& mixed = branch_.mixed) {
+      const ArchiveFile shared = mixed->usable_end();
+      if (wanted_.index ? *wanted_.index > shared.last : target_.time >= shared.time)
+        return fail(Errc::diverged, mixed->mixture_text() + ". Nothing was restored");
+    }
     if (newest_.last < target_.last && newest_.time < target_.time) {
       return fail(
           Errc::not_found,
@@ -93,12 +98,12 @@ class ArchiveRestorer {
       if (!divergent.is_abandoned && !is_end_confirmed && !is_confirmed(divergent.first, applied.configuration)) {
         return fail(Errc::diverged,
                     fmt::format("{} than {}, and no majority has confirmed either side. Nothing was restored. Restore "
-                                "entry {}, or move the folder of the wrong side out of the archive",
+                                "entry {}, or name the folder of the right side with --branch",
                                 divergent.text(), chain_->path, divergent.first.value - 1));
       }
       warn(divergent.text() + ", which this restore does not follow");
     }
-    if (branch_.is_abandoned) {
+    if (applied.index > branch_.abandoned_after.value_or(journal::no_end)) {
       warn(
           fmt::format("that moment belongs to a branch that the database has since abandoned. The archive has it up to "
                       "entry {}, and cannot tell whether more followed",
@@ -227,7 +232,7 @@ class ArchiveRestorer {
 
 Result<RestoredMoment> restore_moment(const datadir::Surroundings& surroundings, const ArchiveRestore& wanted,
                                       const std::filesystem::path& data_dir) {
-  auto branch = journal::live_branch(surroundings.files, wanted.archive, wanted.cluster, wanted.time);
+  auto branch = journal::live_branch(surroundings.files, wanted.archive, wanted.cluster, wanted.time, wanted.branch);
   if (!branch) return fail(branch.error());
   ArchiveRestorer restorer(surroundings.files, wanted, std::move(*branch));
   RestoredMoment moment;

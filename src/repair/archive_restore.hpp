@@ -24,6 +24,7 @@ struct ArchiveRestore {
   /// entries that no majority is known to have confirmed.
   std::function<void(const Error&)> on_unusable = [](const Error&) {};
   std::size_t map_bytes = Options().map_size;  ///< the minimum size of LMDB's map
+  std::string branch = {};                     ///< a folder of the branch to follow; see journal::live_branch()
 };
 
 struct RestoredMoment {
@@ -36,7 +37,8 @@ struct RestoredMoment {
 /// Further errors:
 /// - not_found, if the target is outside of the archive;
 /// - damaged, if a file on the way to the target is missing or damaged;
-/// - diverged, if members differ before the target, and no majority has confirmed either side.
+/// - diverged, if members differ before the target, and no majority has confirmed either side. Also if the archive
+///   does not show which branch is live.
 [[nodiscard]] Result<RestoredMoment> restore_moment(const datadir::Surroundings& surroundings,
                                                     const ArchiveRestore& wanted,
                                                     const std::filesystem::path& data_dir);

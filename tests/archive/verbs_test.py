@@ -121,6 +121,62 @@ class Verbs(ArchiveCase):
         advice = re.search(r'others with (\S+) (.+) restored,', ' '.join(output.split()))
         self.assertEqual(self.restore(member.archive, *advice.groups()), self.position_in(output))
 
+    def cold_copy(self):
+        """Returns a member that has gone on after its directory was copied to `copy`."""
+        member, = self.cluster(self.program, ['data'], *QUICK)
+        self.put([member], 'shared')
+        member.close()
+        shutil.copytree(member.directory, self.files / 'copy', symlinks=True)
+        member.start(self.program)
+        member.wait()
+        self.put([member], 'live')
+        return member
+
+    def test_a_copy_beside_the_original_is_a_conflict_until_its_folder_is_moved(self):
+        member = self.cold_copy()
+        first, = member.archive.glob('*/*')
+        copy = self.member('copy', '--journal', member.archive, *QUICK)
+        copy.wait()
+        self.put([copy], 'rehearsal')
+        for one in member, copy:
+            wait_until('it reports the conflict',
+                       lambda one=one: 'has a conflict' in self.program.attempt('status', '-c', one.address).stdout)
+        copy.close()
+        self.put([member], 'later')
+        _, foreign, own = sorted(member.archive.glob('*/*'))
+        self.assertCountEqual(re.findall(r'--branch (\S+)', self.failed_restore(member.archive)), [foreign.name, own.name])
+        self.assertIn('--branch', self.problems(member.archive))
+        self.assertIn('--branch', self.refusal('log', member.archive))
+        for folder, keys in (first, ['later', 'live', 'shared']), (foreign, ['rehearsal', 'shared']):
+            self.program.run('verify', member.archive, '--branch', folder)
+            self.assertIn(keys[0], self.program.run('log', member.archive, '--branch', folder.name))
+            self.restore(member.archive, '--branch', folder.name, name=keys[0])
+            self.assertEqual(list(self.rows(self.member(keys[0]))), keys)
+        foreign.rename(self.files / 'rehearsal.journal')
+        wait_until('the conflict has ended', lambda: not member.status()['journal']['failure'])
+        self.assertEqual(self.restore(member.archive), self.restore(member.archive, '--branch', own.name))
+
+    def test_a_test_copy_leaves_the_archive_and_the_cluster_alone(self):
+        member = self.cold_copy()
+        self.restore(member.archive, '--test-copy')
+        folders = set(member.archive.glob('*/*'))
+        usual = '--journal', member.archive, '--join', member.address, *QUICK
+        for name, options in ('copy', ('--test-copy', *usual)), ('copy', usual), ('restored', usual):
+            copy = self.member(name, *options)
+            copy.wait()
+            self.ask(copy, 'put', 't', 'rehearsal', 'value')
+            self.assertIn('shared', self.rows(copy))
+            copy.close()
+        self.assertEqual(set(member.archive.glob('*/*')), folders)
+        self.assertEqual(list(self.rows(member)), ['live', 'shared'])
+        self.assertIn('is not a copy', self.refusal('serve', self.files / 'new', '--test-copy'))
+        self.refusal('serve', member.directory, '--test-copy')
+        other = self.member('other', '--join', member.address, '--learner')
+        other.wait()
+        member.close()
+        self.assertIn('several members', self.refusal('serve', member.directory, '--test-copy'))
+        self.assertFalse((member.directory / 'test_copy').exists())
+
     def test_an_earlier_archive_that_is_merged_hides_no_later_entry(self):
         member, _ = self.forked()
         later = self.files / 'later'
@@ -174,8 +230,8 @@ class Verbs(ArchiveCase):
         self.assertIn('no sound backup', self.failed_restore(archive, '--time', time_text(0)))
         self.assertIn('needs a backup', self.failed_restore(archive, '--reset-time'))
         self.assertIn('need an archive', self.failed_restore(backups_in(archive)[0], '--index', 5))
-        self.assertIn('no archive', self.failed_restore(self.files / 'data'))
-        self.assertIn('no archive', self.refusal('verify', self.files / 'data'))
+        self.assertIn('no archive', self.failed_restore(self.files / 'data/log'))
+        self.assertIn('no archive', self.refusal('verify', self.files / 'data/log'))
         self.refusal('restore', archive, self.files / 'data', '--index', self.only_span(archive)['first_index'])
         self.assertEqual(list(self.rows(self.member('data'))), list('abcd'))
 

@@ -92,7 +92,10 @@ TEST_CASE("an entry reaches the archive within the interval, and a consumer much
 }
 
 TEST_CASE("an archive that hangs stops neither commands nor checkpoints, and the status says what it costs") {
-  Members members(with_journal);
+  Members members([](MemberOptions& options) {
+    with_journal(options);
+    options.journal_spool_bytes_max = 64U << 10;
+  });
   SimMember& member = *members.leader();
   for (const std::chrono::seconds time : {4s, 40s}) {
     const Index before = member.status().applied_index;

@@ -21,10 +21,11 @@ struct Journaled {
     options.log_sink = [](LogLevel, std::string_view) {};
     start(NodeId{7});
   }
-  void start(NodeId member) {
+  void start(NodeId member, std::optional<Index> log_end = {}) {
     std::filesystem::create_directory(options.data_dir);
     const std::uint64_t time = work.clock_ahead + 10'000 * applied().value;
-    journal = journal::Journal::open(files::posix_file_system(), options, {member, newest(), applied(), nullptr, time})
+    journal = journal::Journal::open(files::posix_file_system(), options,
+                                     {member, newest(), log_end.value_or(applied()), nullptr, time})
                   .value();
     work.store->record_effects(journal->backlog());
   }
@@ -52,7 +53,8 @@ struct Journaled {
       journal->archiver().backup_ended(work.store->backup(*path, cluster, 0));
     REQUIRE(journal->write(cluster, 0));
   }
-  Result<repair::RestoredMoment> restore(std::optional<Index> index, std::optional<std::uint64_t> time = {}) const {
+  Result<repair::RestoredMoment> restore(std::optional<Index> index, std::optional<std::uint64_t> time = {},
+                                         std::string_view branch = {}) const {
     warnings.clear();
     std::filesystem::remove_all(directory / "restored");
     return repair::restore_moment({.files = files::posix_file_system(), .prepare_ahead = false},
@@ -61,7 +63,8 @@ struct Journaled {
                                    .index = index,
                                    .time = time,
                                    .on_unusable = [this](const Error& why) { warnings += why.message(); },
-                                   .map_bytes = 64U << 20},
+                                   .map_bytes = 64U << 20,
+                                   .branch = std::string(branch)},
                                   directory / "restored");
   }
   repair::ArchiveReport check() const {

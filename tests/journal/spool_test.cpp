@@ -58,7 +58,7 @@ TEST_CASE("an archive that is gone for good begins again with the folder that it
 
 TEST_CASE("a full spool gives up its oldest volumes, and names the gap") {
   Unmounted source({.journal_spool_bytes_max = 64U << 10});
-  for (unsigned count = 0; count < 20; ++count) source.spool(1);
+  for (unsigned count = 0; count < 20; ++count) source.spool(10);
   CHECK(source.journal->report().spool_bytes <= 64U << 10);
   source.mount();
   CHECK(source.journal->report().last_gap.find("journal_spool_bytes_max") != std::string::npos);
@@ -96,8 +96,8 @@ TEST_CASE("events do not count as lost while the volumes that vouch for them wai
   Journaled source;
   source.work.apply(5);
   source.write();
-  for (unsigned count = 0; count < 2; ++count) {
-    source.work.apply(5);
+  for (const unsigned entries : {40, 1}) {  // the spool does not rewrite a long volume to append a short one
+    source.work.apply(entries);
     REQUIRE(source.journal->spool(source.journal->backlog().seal()));
   }
   source.start(NodeId{8});
@@ -107,7 +107,7 @@ TEST_CASE("events do not count as lost while the volumes that vouch for them wai
   const auto early = source.journal->read({});
   CHECK((!early && early.error() == Errc::timeout));
   source.write();
-  CHECK(source.readable_through() == Index{15});
+  CHECK(source.readable_through() == Index{46});
 }
 
 TEST_CASE("the archive gets the newest records even if the data directory is gone") {

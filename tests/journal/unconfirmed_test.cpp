@@ -23,7 +23,7 @@ struct Unconfirmed : Journaled {
 
 TEST_CASE("a copy of the database does not confirm the records before it") {
   const Unconfirmed source;
-  source.journal->backlog().replaced({Index{70}, 1}, 1);
+  source.journal->backlog().replaced({Index{70}, 1}, 700'000);
   CHECK(source.consume() == Index{30});
   CHECK_FALSE(source.journal->read(Index{30}));  // an error sends the consumer to other members
   REQUIRE(source.journal->write(Journaled::cluster, source.journal->backlog().seal()));

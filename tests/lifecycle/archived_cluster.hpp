@@ -50,7 +50,7 @@ class ArchivedMember final : public testing::Machine {
 
 class ArchivedCluster {
  public:
-  ArchivedCluster(std::uint64_t seed, testing::MachineOptions options) : scheduler(seed) {
+  ArchivedCluster(std::uint64_t seed, testing::MachineOptions options) : scheduler(seed), requests_(seed << 32) {
     options.cluster = {"10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000"};
     options.plain_text = true;
     for (std::size_t at = 0; at < member_count; ++at) {
@@ -135,7 +135,8 @@ class ArchivedCluster {
   std::array<std::unique_ptr<ArchivedMember>, member_count> members;
 
  private:
-  std::uint64_t requests_ = 0;
+  /// Begins at another number for each seed, because a copy of a cluster remembers the ids of its original.
+  std::uint64_t requests_;
 };
 
 }  // namespace flotilla::lifecycle

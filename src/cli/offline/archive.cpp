@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <filesystem>
+#include <sstream>
 #include <vector>
 
 #include "base/printable.hpp"
@@ -17,7 +19,8 @@ std::string moment_text(Index index, std::uint64_t time) {
   return fmt::format("entry {} of {}", index.value, exact_time_text(LogTime(std::chrono::microseconds(time))));
 }
 
-Result<std::vector<ClusterId>> clusters_in_archive(const std::string& archive, const ClusterId& wanted) {
+Result<std::vector<ClusterId>> clusters_in_archive(const std::string& archive, const ClusterId& wanted,
+                                                   const std::string& branch) {
   auto clusters = journal::list_clusters(files::posix_file_system(), archive);
   if (clusters && clusters->empty()) {
     return fail(
@@ -25,6 +28,12 @@ Result<std::vector<ClusterId>> clusters_in_archive(const std::string& archive, c
         fmt::format("{} is a directory, but no archive. Name a backup, or the directory that --journal named, in "
                     "which each cluster has a folder",
                     archive));
+  }
+  if (clusters && !wanted && !branch.empty()) {
+    std::erase_if(*clusters, [&](const ClusterId& one) {
+      return !files::posix_file_system().exists(fmt::format("{}/{}/{}", archive, one.text(), branch)).value_or(true);
+    });
+    if (clusters->empty()) return fail(Errc::not_found, fmt::format("{} has no branch {}", archive, branch));
   }
   if (!clusters || !wanted) return clusters;
   if (std::ranges::count(*clusters, wanted) > 0) return std::vector{wanted};
@@ -76,15 +85,19 @@ void add_archive_lines(Lines& lines, const ClusterId& cluster, const repair::Arc
   }
   for (const journal::Fork& fork : report.forks) lines.add("fork", "{}", fork.text());
   for (const journal::Branch::DivergentChain& branch : report.abandoned)
-    lines.add("abandoned", "entry {} to {}; --time restores these", branch.first.value,
-              moment_text(branch.end.last, branch.end.time));
-  for (const std::string& problem : report.problems) lines.add("problem", "{}", printable(problem));
+    lines.add("abandoned", "entry {} to {}; --branch {} restores these", branch.first.value,
+              moment_text(branch.end.last, branch.end.time), std::filesystem::path(branch.path).filename().string());
+  for (const std::string& problem : report.problems) {
+    std::istringstream text(problem);
+    std::string_view label = "problem";
+    for (std::string line; std::getline(text, line); label = "") lines.add(label, "{}", printable(line));
+  }
 }
 
 }  // namespace
 
 int restore_archive(repair::ArchiveRestore wanted, const std::string& directory) {
-  const auto clusters = clusters_in_archive(wanted.archive, wanted.cluster);
+  const auto clusters = clusters_in_archive(wanted.archive, wanted.cluster, wanted.branch);
   if (!clusters) return refuse(clusters.error());
   if (clusters->size() > 1) return refuse(ambiguous_archive_error(wanted.archive, *clusters));
   wanted.cluster = clusters->front();
@@ -99,9 +112,9 @@ int restore_archive(repair::ArchiveRestore wanted, const std::string& directory)
   }
   // If the moment was given as a time, the other members must use the time too. It may lie on an abandoned branch,
   // whereas an index is looked up on the newest branch.
-  const std::string same_moment = wanted.time
-                                      ? "--time " + exact_time_text(LogTime(std::chrono::microseconds(*wanted.time)))
-                                      : fmt::format("--index {}", moment->last.index.value);
+  std::string same_moment = wanted.time ? "--time " + exact_time_text(LogTime(std::chrono::microseconds(*wanted.time)))
+                                        : fmt::format("--index {}", moment->last.index.value);
+  if (!wanted.branch.empty()) same_moment += " --branch " + wanted.branch;
   print(
       stdout,
       fmt::format("{0} holds the data after {1}, with the digest {2:016x}.\n"
@@ -109,29 +122,34 @@ int restore_archive(repair::ArchiveRestore wanted, const std::string& directory)
                   "If it replaces the old cluster, stop all old members now.\n"
                   "Start the others with {3} restored, or with empty directories. Give all the same --cluster list.\n",
                   directory, moment_text(moment->last.index, moment->time), moment->last.digest, same_moment));
-  name_revived_tokens(directory, wanted.archive, wanted.cluster, moment->last.index);
+  name_revived_tokens(directory, wanted.archive, wanted.cluster, moment->last.index, wanted.branch);
   return Exit::done;
 }
 
-int verify_archive(const std::string& archive, const ClusterId& cluster, bool as_json) {
-  const auto clusters = clusters_in_archive(archive, cluster);
+int verify_archive(const std::string& archive, const ClusterId& cluster, const std::string& branch, bool as_json) {
+  const auto clusters = clusters_in_archive(archive, cluster, branch);
   if (!clusters && !as_json) return refuse(clusters.error());
   std::optional<std::string> problem = clusters ? std::nullopt : std::optional(clusters.error().message());
   Lines lines;
   lines.add("archive", "{}", archive);
   std::vector<std::string> objects;
+  bool has_conflict = false;
   for (const ClusterId& one : clusters.value_or(std::vector<ClusterId>())) {
-    auto checked = repair::check_archive(files::posix_file_system(), archive, one);
+    auto checked = repair::check_archive(files::posix_file_system(), archive, one, branch);
+    has_conflict = has_conflict || (!checked && checked.error() == Errc::diverged);
     repair::ArchiveReport report =
         checked ? std::move(*checked) : repair::ArchiveReport{.problems = {checked.error().message()}};
-    if (report.spans.empty() || report.spans.back().last.last < report.newest)
+    if (checked && (report.spans.empty() || report.spans.back().last.last < report.newest))
       report.problems.push_back(
           fmt::format("no sound backup leads to entry {}, which is the newest", report.newest.value));
     if (!problem && !report.problems.empty()) problem = report.problems.front();
     objects.push_back(archive_json(one, report));
     add_archive_lines(lines, one, report);
   }
-  lines.add("verdict", "{}", problem ? "files are missing, damaged or unreadable" : "sound");
+  lines.add("verdict", "{}",
+            has_conflict ? "the live branch is unknown"
+            : problem    ? "files are missing, damaged or unreadable"
+                         : "sound");
   print(stdout, as_json ? object({{"file", json_text(archive)},
                                   {"sound", json(!problem)},
                                   {"problem", or_null(problem, json_text)},
@@ -139,6 +157,14 @@ int verify_archive(const std::string& archive, const ClusterId& cluster, bool as
                               "\n"
                         : lines.take());
   return problem ? Exit::refused : Exit::done;
+}
+
+void add_branch(CLI::App& verb, std::string& folder) {
+  const auto store = [&folder](const std::string& path) {
+    folder = (std::filesystem::path(path) / "").parent_path().filename();
+  };
+  verb.add_option_function<std::string>("--branch", store, "archive: follow the branch that has this folder")
+      ->option_text("FOLDER");
 }
 
 }  // namespace flotilla::cli

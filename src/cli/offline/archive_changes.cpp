@@ -92,7 +92,9 @@ class ChangeSearch {
     const auto follow = [&](const model::DurableEvent& event, const model::StoredRange* keys) -> Result<void> {
       if (!rows && keys == nullptr) return {};
       if (!rows) {
-        auto opened = OldRows::open({.archive = archive, .cluster = reader_.cluster(), .index = event.index.previous(), .branch = args_.branch}, args_.table);
+        auto opened = OldRows::open(
+            {.archive = archive, .cluster = reader_.cluster(), .index = event.index.previous(), .branch = args_.branch},
+            args_.table);
         if (!opened) return fail(opened.error());
         rows = std::move(*opened);
       }

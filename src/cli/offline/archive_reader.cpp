@@ -27,7 +27,7 @@ model::EventPage events_in(const journal::Volume& volume, model::Interest intere
   return detail::decode_event_page(writer.finish({}, false)).value();
 }
 
-Result<ArchiveReader> ArchiveReader::open(const std::string& archive, ClusterId cluster) {
+Result<ArchiveReader> ArchiveReader::open(const std::string& archive, ClusterId cluster, std::string_view folder) {
   const auto clusters = journal::list_clusters(files::posix_file_system(), archive);
   if (!clusters) return fail(clusters.error());
   if (!cluster && clusters->size() == 1) cluster = clusters->front();
@@ -37,10 +37,11 @@ Result<ArchiveReader> ArchiveReader::open(const std::string& archive, ClusterId 
     for (const ClusterId& one : *clusters) text += "\n  --cluster-id " + one.text();
     return fail(Errc::invalid_argument, text);
   }
-  auto branch = journal::live_branch(files::posix_file_system(), archive, cluster);
+  auto branch = journal::live_branch(files::posix_file_system(), archive, cluster, {}, folder);
   if (!branch) return fail(branch.error());
   for (const journal::Branch::DivergentChain& divergent : branch->divergent_chains)
     fmt::print(stderr, "warning: {}, which is not read\n", printable(divergent.text()));
+  if (branch->mixed) fmt::print(stderr, "warning: {}\n", printable(branch->mixed->mixture_text()));
   return ArchiveReader(cluster, std::move(branch->chains));
 }
 

@@ -16,8 +16,8 @@ bool is_archive(const std::string& directory);
 
 class ArchiveReader {
  public:
-  /// Without a cluster, the archive must have only one.
-  static Result<ArchiveReader> open(const std::string& archive, ClusterId cluster);
+  /// Without a cluster, the archive must have only one. `folder` chooses a branch, as for journal::live_branch().
+  static Result<ArchiveReader> open(const std::string& archive, ClusterId cluster, std::string_view folder = {});
 
   const ClusterId& cluster() const { return cluster_; }
   Index first() const { return first_; }

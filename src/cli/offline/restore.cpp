@@ -87,9 +87,10 @@ int restore_into(RestoreWords& words) {
     return restore_archive(std::move(wanted), words.directory);
   }
   if (words.index || words.time || !words.branch.empty()) {
-    return refuse(Error(
-        Errc::invalid_argument,
-        fmt::format("--time, --index and --branch need an archive, but {} is no directory. Nothing was restored", words.file)));
+    return refuse(
+        Error(Errc::invalid_argument,
+              fmt::format("--time, --index and --branch need an archive, but {} is no directory. Nothing was restored",
+                          words.file)));
   }
   const auto input = seekable(words.file);
   if (!input) return refuse(input.error());
@@ -138,7 +139,8 @@ void add_restore(Program& program) {
       ->transform(whole_number(1))
       ->excludes(add_last_time(verb, words.time));
   add_branch(verb, words.branch);
-  verb.add_flag("--test-copy", words.test_copy, "make a copy that ignores --journal, --cluster and --join when it runs");
+  verb.add_flag("--test-copy", words.test_copy,
+                "make a copy that ignores --journal, --cluster and --join when it runs");
   auto* const reset =
       verb.add_flag("--reset-time", words.reset_time, "begin at the present time, if that of the backup is ahead");
   verb.add_option("--timers", words.timers,

@@ -75,7 +75,7 @@ bool has_same_end(const state::TokenSecret& secret, const std::optional<state::S
 }  // namespace
 
 void name_revived_tokens(const std::string& data_dir, const std::string& archive, const ClusterId& cluster,
-                         Index restored) {
+                         Index restored, const std::string& branch) {
   const auto found = restored_tokens_in(data_dir);
   if (!found)
     return print(stdout, fmt::format("WARNING: check `flotilla token list`, because {}\n", found.error().message()));
@@ -87,7 +87,8 @@ void name_revived_tokens(const std::string& data_dir, const std::string& archive
   }
   TokenRows later = found->rows;
   if (!later.empty() && !archive.empty()) {
-    if (const auto reader = ArchiveReader::open(archive, cluster)) apply_later_token_changes(later, *reader, restored);
+    if (const auto reader = ArchiveReader::open(archive, cluster, branch))
+      apply_later_token_changes(later, *reader, restored);
   }
   const LogTime now = found->now;
   std::vector<std::string> others;

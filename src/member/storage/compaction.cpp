@@ -93,11 +93,16 @@ void Compaction::begin(Done done) {
   run_->made = parts_.directory.compacted(++runs_);
   on(
       parts_.bulk, run_,
-      [&store = parts_.store, run = run_, reserve = options_.disk_reserve_bytes] {
+      [&store = parts_.store, run = run_, usual = options_.disk_reserve_bytes,
+       find_reserve = events_.reserve]() -> Result<void> {
+        const Result<std::uint64_t> reserve = find_reserve ? find_reserve() : usual;
+        if (!reserve) return fail(reserve.error());
         // If this frees more than it needs meanwhile, it may use the reserve. On a full disk, it may be the only help.
-        const bool frees_more = store.file_bytes() > 2 * store.contents_bytes();
-        run->uses_reserve = frees_more && store.free_disk_bytes() < store.contents_bytes() + reserve;
-        return store.compact_to(run->made, frees_more ? 0 : reserve, [&] { return run->ended.load(); });
+        // But as long as commands have room, it must not displace records that wait for the archive.
+        const bool displaces_records = *reserve > usual && store.free_disk_bytes() > usual;
+        const bool frees_more = store.file_bytes() > 2 * store.contents_bytes() && !displaces_records;
+        run->uses_reserve = frees_more && store.free_disk_bytes() < store.contents_bytes() + *reserve;
+        return store.compact_to(run->made, frees_more ? 0 : *reserve, [&] { return run->ended.load(); });
       },
       [this, run = run_] { open(run); });
 }

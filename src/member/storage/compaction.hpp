@@ -44,6 +44,8 @@ class Compaction {
     /// See Checkpoints::Events::sync_log.
     std::function<void(std::function<void()> then)> sync_log;
     std::function<void(const Error&)> failed;  ///< a local fault; a restart may use either database
+    /// Runs on `bulk`, and returns how many bytes the copy must leave free. Default: Options::disk_reserve_bytes.
+    std::function<Result<std::uint64_t>()> reserve = {};
   };
   using Done = std::function<void(Result<void>)>;
   Compaction(Parts parts, const Options& options, Events events);

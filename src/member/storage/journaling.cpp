@@ -14,7 +14,7 @@ namespace {
 
 constexpr Duration archive_delay_max = std::chrono::seconds(2);
 constexpr Duration archive_retry = std::chrono::seconds(1);
-constexpr Duration archive_idle_max = std::chrono::minutes(1);
+constexpr Duration archive_idle_max = std::chrono::seconds(5);
 constexpr Duration archive_backup_retry = std::chrono::seconds(10);
 constexpr Duration consumers_interval = std::chrono::seconds(1);
 constexpr std::size_t seen_volumes_max = 1024;
@@ -82,7 +82,7 @@ void Journaling::advance() {
     const std::uint64_t newest = is_due ? journal_->backlog().seal() : backlog.sealed;
     sync_log_ ? sync_log_([this, newest, applied] { spool(newest, applied); }) : spool(newest, {});
   }
-  // An idle member also runs a round from time to time, because each round looks for lost files.
+  // An idle member also runs a round from time to time, because each round looks for lost files and other writers.
   wants_copy_ = wants_copy_ || now() >= copy_at_ + archive_idle_max || (backup_at_ && now() >= *backup_at_);
   if (wants_copy_ && !is_copying_ && now() >= copy_at_) copy();
   while (!waiters_.empty() && (waiters_.front().volume <= backlog.gone || spool_at_)) {

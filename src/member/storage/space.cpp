@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
+#include "datadir/journal_run.hpp"
 #include "files/file.hpp"
 #include "state/checkpoints/directory.hpp"
 
@@ -27,6 +28,13 @@ Error no_room(std::uint64_t contents, std::uint64_t contents_max) {
               "the database holds {} bytes, and Options::map_size is {}. A refused command has no effect. Remove data "
               "(commands registered by Commands::add_removing are accepted), or restart with a larger map_size",
               contents, contents_max)};
+}
+
+/// Whether records that wait for the archive are about to run out of space.
+bool spool_needs_room(const datadir::DataDir& data_dir, const Options& options) {
+  const auto reserve = datadir::reserve_for_optional_work(data_dir.journal(), options);
+  return !reserve ||
+         (*reserve > options.disk_reserve_bytes && !files::check_room(data_dir.files(), options.data_dir, 0, *reserve));
 }
 
 }  // namespace
@@ -141,7 +149,8 @@ bool Space::tick() {
   const bool is_short = unwritable() && *unwritable() == Errc::disk_full;
   executor_.post(
       [this, is_short, &data_dir = data_dir_, &options = options_, &loop = loop_, alive = std::weak_ptr(alive_)] {
-        if (is_short && state::Directory::remove_quarantine(options.data_dir, data_dir.files())) {
+        if ((is_short || spool_needs_room(data_dir, options)) &&
+            state::Directory::remove_quarantine(options.data_dir, data_dir.files())) {
           log_line(options.log_sink, LogLevel::warning, "removed {}/quarantine, because its disk space is needed",
                    options.data_dir.string());
         }

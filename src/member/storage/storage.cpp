@@ -7,6 +7,7 @@
 
 #include "base/advice.hpp"
 #include "base/log_sink.hpp"
+#include "datadir/journal_run.hpp"
 
 namespace flotilla::member {
 
@@ -42,7 +43,9 @@ Storage::Storage(const Context& context, Replication& replication, Applying& app
                                                      "Nothing is lost: restart this member",
                                                      error.message()),
                                          error));
-               }}),
+               },
+           .reserve =
+               [&context] { return datadir::reserve_for_optional_work(context.data_dir.journal(), context.options); }}),
       idle_compaction_(context.platform.loop, context.data_dir.store(), context.options),
       space_(context.platform.loop, context.platform.log, context.data_dir, context.options,
              applying.applier().waits_for_space()),

@@ -282,6 +282,48 @@ TEST_CASE("doctor tells a disk without free inodes from one without free space")
   CHECK(repair::examine(options.data_dir, {}).start.back().find("inodes for only 0 more") != std::string::npos);
 }
 
+TEST_CASE("a backup is refused before the spool drops records, and the spool leaves inodes for commands") {
+  const TempDir dir;
+  const Mount disk("-t tmpfs -o size=256m,nr_inodes=200 none", dir / "disk");
+  REQUIRE(disk.mounted());
+  Options options = test_options(dir / "disk" / "data");
+  options.disk_reserve_bytes = 16U << 20;
+  options.journal_dir = "/dev/null/archive";
+  options.journal_spool_bytes_max = 32U << 20;
+  auto db = DB::open(options, test_commands());
+  REQUIRE(db);
+  const auto write = [&](std::size_t bytes) {
+    return db->command("put", {"k", std::string(bytes, 'v')}).get() && db->checkpoint().get();
+  };
+  for (int count = 0; count < 200; ++count) REQUIRE(write(count < 28 ? 1'000'000 : 1));
+  const auto spool_bytes = [&] {
+    std::uint64_t bytes = 0;
+    for (const auto& file : std::filesystem::directory_iterator(options.data_dir / "journal_spool"))
+      bytes += file.file_size();
+    return bytes;
+  };
+  const std::filesystem::path other = dir / "disk" / "other";
+  const std::filesystem::path backup = dir / "disk" / "backup";
+  const auto is_backup_refused = [&] {
+    const Result<void> made = db->backup(backup).get();
+    return !made && made.error() == Errc::disk_full;
+  };
+  write_file(other.c_str(), std::string(std::filesystem::space(dir / "disk").available - (45U << 20), 'x'));
+  CHECK(is_backup_refused());
+  REQUIRE(write(1));
+  CHECK(spool_bytes() > 28'000'000);
+  std::filesystem::remove(other);
+  CHECK(db->backup(backup).get());
+  std::filesystem::remove(backup);
+
+  struct statvfs space {};
+  for (int count = 0; ::statvfs(options.data_dir.c_str(), &space) == 0 && space.f_favail > 16; ++count)
+    write_file((dir / "disk" / std::to_string(count)).c_str(), "");
+  CHECK(is_backup_refused());
+  REQUIRE(write(1));
+  CHECK(std::distance(std::filesystem::directory_iterator(options.data_dir / "journal_spool"), {}) <= 8);
+}
+
 TEST_CASE("commands are refused while they would wait for a checkpoint that cannot be written (I8)") {
   const TempDir dir;
   const Mount data("-t tmpfs -o size=256m,nr_inodes=64 none", dir / "data");
