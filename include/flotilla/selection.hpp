@@ -90,7 +90,7 @@ struct PageOf {
   Bytes next;  ///< pass this to page() to get the next rows, also in a later transaction; empty after the last page
 };
 
-/// Outside a command, page() also takes a cursor in the text forms that JSON gives it. These two convert what page() takes and
+/// page() also takes a cursor in the text forms that JSON gives it. These two convert what page() takes and
 /// what it returns, so that no key is mistaken for such a text.
 Bytes cursor_from_caller(std::string_view next);
 Bytes cursor_for_caller(Bytes next);

@@ -1,5 +1,6 @@
 // A cursor, a name, a value or a request that a change of the program overtakes keeps its meaning, or is refused.
 #include "flotilla/detail/reading.hpp"
+#include "encoding/web_text.hpp"
 #include "model/life.hpp"
 
 namespace flotilla::model_test::outliving {
@@ -71,6 +72,13 @@ TEST_CASE("a cursor that a command has stored continues after a move, or is refu
   CHECK(continues_in(accounts<int>("new", model::was("old"))) == "yyyy");
   CHECK(continues_in(accounts<long>("new", model::was<int>("old"))) == "yyny");
   CHECK(continues_in(accounts<int>("new", negated)) == "nynn");
+}
+
+TEST_CASE("a command takes a cursor in the text form that a route has given out") {
+  Life db(job(accounts<int>("old")));
+  REQUIRE_OK(db.call(0, fill));
+  const Bytes cursor = db.call(0, visit, 0, "").value().second;
+  CHECK(db.call(0, visit, 0, encoding::opaque_text(cursor)).value().first == 5);
 }
 
 TEST_CASE("the old name of a table is refused until a program drops it") {

@@ -100,8 +100,8 @@ Bytes OpenTable::key_of_cursor(std::string_view cursor, std::string_view index, 
   const std::optional<Bytes> key = cursors.key_of(cursor);
   if (key && (*key != cursor || !is_recorded())) return *key;
   if (is_recorded()) {
-    const bool is_damaged = (!index.empty() || known().stored.key_type != "text") &&
-                            encoding::PageCursors::was_converted_to_text(cursor);
+    const bool is_damaged =
+        (!index.empty() || known().stored.key_type != "text") && encoding::PageCursors::was_converted_to_text(cursor);
     if (auto moved = FormerTable(*this).key_of(cursor, known().stored, index, Ranges::is_backward(range)))
       return *moved;
     // A plain key comes from an earlier release or a table with text keys. It must have the type of the keys.
