@@ -1,6 +1,6 @@
 // A cursor, a name, a value or a request that a change of the program overtakes keeps its meaning, or is refused.
-#include "flotilla/detail/reading.hpp"
 #include "encoding/web_text.hpp"
+#include "flotilla/detail/reading.hpp"
 #include "model/life.hpp"
 
 namespace flotilla::model_test::outliving {
