@@ -242,7 +242,7 @@ class Selection {
     PageOf<Pair> result;
     for (const KeyValue pair : range) {
       if (result.rows.size() == count) {
-        result.next = cursor_for_caller(source_.cursor_of(Bounds::place_of(range, pair), range));
+        result.next = cursor_for_caller(Bytes(source_.cursor_of(Bounds::place_of(range, pair), range)));
         break;
       }
       result.rows.push_back(source_.row_of(pair));

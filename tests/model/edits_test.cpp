@@ -140,9 +140,10 @@ TEST_CASE("no error prints a removal as the only way if the field may have been 
   db.close(0);
   const auto refusal = [&](const auto& table) { return db.set_program(0, Commands().add(table)), db.start(0); };
   CHECK_SAYS(refusal(jobs<Renamed>()), R"(If you have renamed tube to queue, add `model::added<"retries">` to)");
-  REQUIRE_OK(refusal(jobs<Renamed>(model::added<"retries">)));
+  const auto renamed = jobs<Renamed>(model::added<"retries">);
+  REQUIRE_OK(refusal(renamed));
   REQUIRE_OK(db.migrate(0));
-  CHECK(jobs<Renamed>(model::added<"retries">)(db.txn()).at(1).queue == "old");
+  CHECK(renamed(db.txn()).at(1).queue == "old");
   db.close(0);
   CHECK_SAYS(refusal(jobs<Added>(model::added<"kicks">)), "it replaces the edit");
   const Result<void> both = refusal(jobs<Added>(model::layout("added_retries"), model::added<"kicks">));
