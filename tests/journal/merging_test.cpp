@@ -28,7 +28,10 @@ struct Ticking {
   bool write(std::uint64_t after = one_second) {
     const DigestAt next{last.index.next(), last.digest + 7};
     std::string record;
-    Encoder(record).u32(0).u64(1).u64(time + after).u64(next.digest).u16(0).u8(0);
+    const std::uint32_t bytes = value_bytes[next.index];
+    Encoder(record).u32(8 + bytes).u64(1).u64(time + after).u64(next.digest).u16(0).u8(0);
+    Encoder(record).u8(static_cast<std::uint8_t>(state::EffectOp::Kind::put)).u16(1).u32(bytes);
+    record += "k" + std::string(bytes, 'v');
     journal->backlog().committed({.before = last, .last = next, .time = time + after, .records = record});
     if (!journal->spool(journal->backlog().seal())) return false;
     last = next;
@@ -62,6 +65,7 @@ struct Ticking {
   std::unique_ptr<journal::Journal> journal;
   DigestAt last;
   std::uint64_t time = 0;
+  std::map<Index, std::uint32_t> value_bytes;  ///< of the entries whose value is not empty
 };
 
 TEST_CASE("an archive keeps a file for each hour, and for each of the last minutes and seconds") {
@@ -74,7 +78,7 @@ TEST_CASE("an archive keeps a file for each hour, and for each of the last minut
   }
   CHECK(most <= 60 + 90 + 2);
   CHECK(source.chains().at(0).volumes.front().time == one_hour - 2 * one_second);
-  CHECK(source.journal->report().bytes < source.archived_files() * 4096 + (64U << 10));
+  CHECK(source.journal->report().bytes < source.archived_files() * 4096 + (80U << 10));
   source.check_archive();
 }
 
@@ -96,6 +100,7 @@ TEST_CASE("a power loss at any step of appending or merging loses no entry") {
   for (std::uint64_t call = 0, struck = 1; struck > 0; ++call) {
     CAPTURE(call);
     Ticking source;
+    source.value_bytes = {{Index{6}, 20'000}, {Index{7}, 5000}, {Index{8}, 20'000}};  // the third replaces two items
     for (unsigned count = 0; count < 5; ++count) {
       REQUIRE(source.write());
       source.archive();
@@ -105,8 +110,8 @@ TEST_CASE("a power loss at any step of appending or merging loses no entry") {
     while (!unwritten.empty() && source.write(unwritten.front())) unwritten.pop_front();
     source.archive();
     struck = source.files.struck() ? 1 : 0;
-    Random random(call);
-    source.disk.crash([&] { return random.below(2) == 0; });
+    bool survives = call % 2 == 0;
+    source.disk.crash([&] { return survives = !survives; });
     source.start();
     unwritten.push_back(2 * one_hour);
     for (const std::uint64_t after : unwritten) REQUIRE(source.write(after));
