@@ -214,9 +214,13 @@ Error conflict_error(const std::string& archive, const std::vector<const Branch*
   return {Errc::diverged, text};
 }
 
+/// A mixed chain counts even if it was ended, because its files no longer show which other chains ended with it.
 std::optional<Chain> find_mixed(const std::vector<Chain>& chains) {
   for (const Chain& chain : chains) {
-    const auto names_it = [&](const Chain& other) { return other.says_of(chain) != nullptr; };
+    const auto names_it = [&](const Chain& other) {
+      const OtherChain* const said = other.says_of(chain);
+      return said != nullptr && said->kind == OtherChain::Kind::rival;
+    };
     if (chain.is_mixed && std::ranges::none_of(chains, names_it)) return chain;
   }
   return std::nullopt;

@@ -114,6 +114,12 @@ TEST_CASE("a folder into which the archives of two clones were copied restores o
   }
   original.advance(10);
   original.advance(10);
+  SUBCASE("the folder was ended since") {
+    clone.advance(10);
+    Journaled copy;
+    start_copy(copy, original, 20);
+    copy.advance(5);
+  }
   fs::copy(clone.options.journal_dir, original.options.journal_dir,
            fs::copy_options::recursive | fs::copy_options::skip_existing);
   CHECK(is_refused(original.restore({})));
