@@ -4,6 +4,7 @@
 // so is a member's data that a majority has outvoted. One branch must remain.
 #include <algorithm>
 #include <ctime>
+#include <iterator>
 #include <tuple>
 #include <utility>
 
@@ -56,8 +57,13 @@ class BranchSide {
 
   BranchSide(const Branch& own, const Branch& other)
       : own_(own), chains_(chains_beyond(own, other)), others_(chains_beyond(other, own)) {
+    // Branches often share their first entries by chance, so a chain that goes on with a third one says nothing here.
+    std::ranges::copy_if(others_, std::back_inserter(ending_there_), [&](const Chain* chain) {
+      const auto leaves = std::ranges::find(other.divergent_chains, chain->path, &Branch::DivergentChain::path);
+      return leaves == other.divergent_chains.end() || leaves->first > leaves->end.last;
+    });
     for (const Chain* const chain : chains_) {
-      for (const Chain* const named : others_) {
+      for (const Chain* const named : ending_there_) {
         if (const OtherChain* const said = chain->says_of(*named)) statements_.push_back({chain, said});
       }
     }
@@ -81,7 +87,7 @@ class BranchSide {
   /// Whether this member has ended all its chains of the other side, and none of them has grown since.
   bool is_successor_for(NodeId member) const {
     return std::ranges::any_of(statements_, [&](const Statement& statement) {
-      return statement.chain->member == member && std::ranges::all_of(others_, [&](const Chain* other) {
+      return statement.chain->member == member && std::ranges::all_of(ending_there_, [&](const Chain* other) {
                return other->member != member || other->is_fetched || has_ended(*statement.chain, *other);
              });
     });
@@ -105,6 +111,7 @@ class BranchSide {
   const Branch& own_;
   const std::vector<const Chain*> chains_;
   const std::vector<const Chain*> others_;
+  std::vector<const Chain*> ending_there_;  ///< those of `others_` whose end is on the other branch
   std::vector<Statement> statements_;
   Index shared_;
 };
