@@ -117,12 +117,12 @@ DbImpl::Threads::Threads(const std::function<void(const Error&)>& failed, const 
 Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& commands) {
   fill_standard_descriptors();
   options.log_sink = log_sink_or_default(std::move(options.log_sink));
+  if (auto alone = datadir::isolate_test_copy(files::posix_file_system(), options); !alone) return fail(alone.error());
   if (auto valid = db::check_options(options); !valid) return fail(valid.error());
   db::warn_of_memory_limit(options);
   std::error_code code;
   options.data_dir = std::filesystem::absolute(options.data_dir, code);  // the process may change its directory
   if (code) return fail(Errc::io_error, fmt::format("cannot find the current directory: {}", code.message()));
-  datadir::isolate_test_copy(files::posix_file_system(), options);
   if (auto valid = commands.check(); !valid) return fail(valid.error());
   for (const std::string& name : commands.replaced()) {
     log_line(options.log_sink, LogLevel::warning, "command '{}' was registered twice; the last one is used", name);

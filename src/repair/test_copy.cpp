@@ -17,6 +17,8 @@ Result<void> make_test_copy(const std::filesystem::path& data_dir) {
   if (!identity && identity.error() == Errc::not_found)
     return fail(Errc::not_found, fmt::format("{} is not a copy of a data directory", data_dir.string()));
   if (!identity) return fail(identity.error());
+  // The files of a running member do not show its present configuration.
+  if (const auto unused = datadir::DirectoryLock::take(data_dir, files); !unused) return fail(unused.error());
   // A restored directory has yet to form its cluster, and takes no notice of the members in its data.
   if (identity->cluster_id.low != 0) {
     const Examination found = examine(data_dir, {});

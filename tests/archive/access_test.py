@@ -137,7 +137,8 @@ class Mistakes(HistoryCase):
         self.found_company('red', 3)
         self.served.close()
         files = [file.read_bytes() for file in self.served.archive.rglob('*.journal')]
-        self.assertEqual({file[20] for file in files if b'is_paid' in file}, {2})
+        # A session names the rules of its program too, in notes that no release has to read.
+        self.assertEqual({file[20] for file in files if b'is_paid' in file and b'constraint notes' not in file}, {2})
         self.assertEqual({file[20] for file in files if not re.search(b'teams|people|tasks|locks', file)}, {1})
 
     def test_old_rows_have_all_duplicates(self):

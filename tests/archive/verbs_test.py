@@ -170,7 +170,11 @@ class Verbs(ArchiveCase):
         self.assertEqual(set(member.archive.glob('*/*')), folders)
         self.assertEqual(list(self.rows(member)), ['live', 'shared'])
         self.assertIn('is not a copy', self.refusal('serve', self.files / 'new', '--test-copy'))
-        self.refusal('serve', member.directory, '--test-copy')
+        self.assertNotIn('several members', self.refusal('serve', member.directory, '--test-copy'))
+        listed = f'{member.address},127.0.0.1:1'
+        self.assertIn('would write to the copy',
+                      self.refusal('serve', self.files / 'copy', '--listen', member.address, '--cluster', listed))
+        self.member('copy', '--cluster', listed).wait()
         other = self.member('other', '--join', member.address, '--learner')
         other.wait()
         member.close()

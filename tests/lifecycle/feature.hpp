@@ -76,6 +76,8 @@ class Feature {
   virtual void add_to(Commands&, std::size_t /*version*/) const {}
   /// Compares the answers of a member with the model. The member has applied all acknowledged commands.
   virtual void check(World&, std::size_t /*member*/) {}
+  /// An empty table accepts any edit, also one whose type cannot hold the rows that the model goes on to write.
+  virtual bool is_empty_table() const { return false; }
   virtual void before_edit(World&, std::size_t /*version*/) {}
   /// May follow the advice of a refused start or a failed migration by changing data. Returns whether it did.
   virtual bool repair(World&, const Error&) { return false; }

@@ -64,6 +64,7 @@ class TablePart : public Feature {
   void migrated() override;
 
   /// Draws a row that all programs of the present rollout understand.
+  bool is_empty_table() const override { return meant.empty(); }
   virtual Facts draw_row(World& world, Id id) const = 0;
   const TableCode& code_on(std::size_t member) const { return codes_[rollout.installed[member]]; }
   /// Throws unless the member's answer is right, or is refused with a true cause. `from` is what the cursor stands for.

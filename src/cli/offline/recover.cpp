@@ -212,7 +212,7 @@ Result<void> compare_with_archives(const RecoverWords& words, const repair::Exam
   for (const NamedArchive& archive : archives) {
     const auto end = archive.end();
     lines.add("archive", "{}", archive.path);
-    if (!end && (end.error() == Errc::diverged || std::ranges::count(words.archives, archive.path) > 0)) {
+    if (!end && (end.error() != Errc::not_found || std::ranges::count(words.archives, archive.path) > 0)) {
       return fail(
           end.error().errc(),
           fmt::format(
