@@ -518,6 +518,8 @@ void DbImpl::finish_calls(const Error& why) {
     handler_jobs_->refuse_jobs();
     const auto end = std::chrono::steady_clock::now() + options().shutdown_grace;
     while (handler_jobs_->runs_jobs() && std::chrono::steady_clock::now() < end) std::this_thread::sleep_for(1ms);
+    if (handler_jobs_->runs_jobs())
+      log_line(options().log_sink, LogLevel::warning, "a handler has outlived shutdown_grace, so its request fails");
   }
   member_->refuse_commands(why);
   const auto deadline = std::chrono::steady_clock::now() + 1s;

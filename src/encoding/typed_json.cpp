@@ -93,6 +93,23 @@ class JsonWriter {
     out += is_web_ && !is_utf8(text) ? json(opaque_text(text)) : json(text);
   }
 
+  /// Whether this is the type of a model::Page.
+  static bool is_page(const TypeTree& type) {
+    if (type.parts.size() != 2) return false;
+    const TypeTree& rows = type.parts[0];
+    const TypeTree& next = type.parts[1];
+    return rows.field == "rows" && rows.kind == "list" && rows.parts[0].kind == "tuple" &&
+           rows.parts[0].parts.size() == 2 && next.field == "next" && next.kind == "text" && !next.is_blob;
+  }
+  /// The cursor of a table with text keys is the next key, which a URL could turn into another one.
+  bool add_cursor(std::string& out) {
+    constexpr std::string_view safe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~:@/";
+    std::string_view cursor;
+    if (!in_.text(cursor)) return false;
+    out += json(cursor.find_first_not_of(safe) == std::string_view::npos ? std::string(cursor) : opaque_text(cursor));
+    return true;
+  }
+
   bool add_nullable(const Around& here, std::string& out) {
     std::size_t size = 0;
     return in_.list(size) && size == 1 && add(here.type.parts[0], &here, out) && (in_.leave(), true);
@@ -175,8 +192,9 @@ class JsonWriter {
         name = type.parts[at].field;
         if (!is_tuple && may_be_absent(type.parts[at]) && in_.nothing()) continue;
       }
-      if (!begin_field(name.empty() ? std::to_string(at) : std::string(name)) || !add(part_of(type, at), &here, out))
-        return false;
+      if (!begin_field(name.empty() ? std::to_string(at) : std::string(name))) return false;
+      const bool is_cursor = is_web_ && name == "next" && is_page(type);
+      if (!(is_cursor ? add_cursor(out) : add(part_of(type, at), &here, out))) return false;
     }
     for (std::size_t at = 0; at < type.parts.size(); ++at) {
       if (is_present[at] || (!is_tuple && may_be_absent(type.parts[at]))) continue;

@@ -129,7 +129,7 @@ class JsonEncoder {
     if (value.is_string()) return add_string(scalar, value.string());
     if (kind == Kind::boolean && value.is_boolean()) return succeeded(scalar.read(value.raw(), *out_));
     if (value.is_number() && scalar.bits() > 0 && kind != Kind::uuid) return add_number(scalar, value.raw());
-    if (is_web()) return mismatch(scalar.expectation());
+    if (is_web()) return mismatch(web_expectation(scalar));
     const std::optional<Bytes> bytes = value.bytes();
     if (kind == Kind::text && bytes) return add_bytes(scalar, *bytes);
     if (kind == Kind::text && value.is_object() && value[0].raw() == R"("base64")")
@@ -283,6 +283,14 @@ class JsonEncoder {
       const auto part = std::ranges::find(parts, name, &TypeTree::field);
       if (part == parts.end())
         return mismatch(fmt::format("has the unknown field {}; {}", shown_name(name), field_names(here.type)));
+      // In an argument, null would count as absent, whereas the same object clears the field in a route.
+      if (source_.subject.empty() && !is_route() && value.is_null() && part->kind == "optional" &&
+          part->parts[0].is_nullable) {
+        return mismatch(
+            fmt::format("has null for the model::Patch {}. Leave the field out to keep its value, or "
+                        "write [null] to clear it",
+                        shown_name(name)));
+      }
       values[part - parts.begin()] = value;
     }
     // Empty optionals at the end are left out, so that a member whose program lacks those fields can decode the value too.

@@ -48,6 +48,17 @@ std::optional<Bytes> bytes_of_cursor_text(std::string_view text) {
   return object ? object->bytes() : std::nullopt;
 }
 
+std::string web_expectation(const Scalar& scalar) {
+  if (scalar.kind() != Scalar::Kind::enumeration) return scalar.expectation();
+  constexpr std::size_t listed_max = 200;
+  std::string names;
+  for (const auto& enumerator : scalar.type().names) {
+    if (names.size() > listed_max) return names + ", ...";
+    names.append(names.empty() ? "must be one of " : ", ").append(enumerator.second);
+  }
+  return names;
+}
+
 Result<void> read_for_route(const Scalar& scalar, std::string_view text, detail::JsonStyle style, ValueWriter& out) {
   using Kind = Scalar::Kind;
   if (scalar.type().is_blob) {
@@ -57,13 +68,15 @@ Result<void> read_for_route(const Scalar& scalar, std::string_view text, detail:
     return {};
   }
   if (style != detail::JsonStyle::web || scalar.kind() == Kind::text) return scalar.read(text, out);
-  if (text.starts_with(stored_prefix)) return fail(Errc::invalid_argument, scalar.expectation());
+  if (text.starts_with(stored_prefix)) return fail(Errc::invalid_argument, web_expectation(scalar));
   if (scalar.kind() == Kind::time) return read_web_time(scalar, text, out);
+  if (scalar.kind() != Kind::enumeration) return scalar.read(text, out);
   // A number stands only for a value that has no known name, such as a combination of flags.
-  const std::optional<Int128> number = scalar.kind() == Kind::enumeration ? integer_of_text(text) : std::nullopt;
+  const std::optional<Int128> number = integer_of_text(text);
   if (number && scalar.has_meaning(*number) && !scalar.type().names.contains(static_cast<std::int64_t>(*number)))
     return scalar.read_stored(text, out);
-  return scalar.read(text, out);
+  if (scalar.read(text, out)) return {};
+  return fail(Errc::invalid_argument, web_expectation(scalar));
 }
 
 }  // namespace flotilla::encoding

@@ -17,6 +17,9 @@ bool looks_like_cursor_text(std::string_view text);
 /// Decodes either of these forms; nullopt for any other text.
 std::optional<Bytes> bytes_of_cursor_text(std::string_view text);
 
+/// Like Scalar::expectation(), for the style `web`, which takes no numbers for enumerators.
+std::string web_expectation(const Scalar& scalar);
+
 /// Like Scalar::read(), for the style `route` or `web`.
 [[nodiscard]] Result<void> read_for_route(const Scalar& scalar, std::string_view text, detail::JsonStyle style,
                                           ValueWriter& out);

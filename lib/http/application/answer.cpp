@@ -259,7 +259,8 @@ asio::awaitable<std::optional<Reply>> admit_visit(Visit& visit, std::string_view
     co_return refusal_of_visit(visit,
                                RouteFailure(static_cast<unsigned>(visit.objection->status), visit.objection->why));
   if (is_listed && visit.request.method() == beast::verb::options) co_return std::nullopt;
-  if (!find_endpoint(visit, target)) co_return refusal_of_visit(visit, RouteFailure(400, "the path is malformed"));
+  if (!find_endpoint(visit, target))
+    co_return refusal_of_visit(visit, RouteFailure(400, "the path or the query is malformed. Write a `%` as %25"));
   if (visit.endpoint == nullptr) co_return refusal_of_path(visit);
   std::optional<Reply> refused = co_await find_caller(visit, authenticator);
   co_return refused;

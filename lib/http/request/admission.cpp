@@ -169,6 +169,12 @@ Admission admit(const beast::request_header<>& request, bool is_open, const Addr
   const Objection wrong_token{beast::status::unauthorized,
                               "this member does not know the token. Check that it was copied completely"};
   if (!options.token.empty() || is_listed) return {.objection = token.empty() ? lacks_token : wrong_token};
+  if (has_routes && !token.empty()) {
+    return {.objection = Objection{beast::status::unauthorized,
+                                   "this member does not know the token. Send it alone, without JSON or a second "
+                                   "`Bearer`. Without --http-token, only sign-ins and named tokens are accepted, "
+                                   "which begin with flt_"}};
+  }
   if (has_routes) {
     return {.objection = Objection{beast::status::unauthorized,
                                    "this is no route of the application, so it needs a token even on loopback: send a "

@@ -46,6 +46,8 @@ struct Listing {
   Bytes next;
 };
 constexpr model::Query<Listing(std::string, Bytes)> list{"list"};
+constexpr Command<void(std::string)> add_word{"add_word"};
+constexpr model::Query<model::Page<std::string, int>(Bytes)> word_page{"word_page"};
 
 const model::Issuer users{"users", model::Rights{.commands = {"*"}, .queries = {"*"}}};
 
@@ -66,6 +68,8 @@ Commands program() {
   Commands all;
   all.add(books, words, users).add(list, run_list).add(submit, [](WriteTxn&, const Form&) {});
   all.add(echo_change, [](WriteTxn&, const Change& change) { return change; });
+  all.add(add_word, [](WriteTxn& txn, const std::string& word) { words(txn).put(word, 1); });
+  all.add(word_page, [](model::Reader txn, const Bytes& next) { return words(txn).all().page(1, next); });
   return all.add(fill, [](WriteTxn& txn) {
     for (const char* shelf : {"a", "a", "b", "a"}) books(txn).append({shelf});
     for (const char* word : {"a", "~b64~YQ", "~z"}) words(txn).put(word, 1);  // the second looks like the cursor "a"
@@ -76,7 +80,7 @@ web::Routes routes_of(bool uses_web_json) {
   using web::Request;
   web::Routes routes;
   routes.uses_web_json = uses_web_json;
-  routes.allow_visitors(echo_change, list);
+  routes.allow_visitors(echo_change, list, word_page);
   routes.put("/api/form", web::anyone, [](Request& request) { return request.body<Form>(); });
   routes.patch("/api/change", web::anyone, [](Request& request) {
     const Change change = request.call(echo_change(request.body<Change>()));
@@ -91,6 +95,8 @@ web::Routes routes_of(bool uses_web_json) {
   routes.get("/api/list/{source}", web::anyone, [](Request& request) {
     return request.query(list(request.path("source"), request.parameter<Bytes>("next", "")));
   });
+  routes.get("/api/words", web::anyone,
+             [](Request& request) { return request.query(word_page(request.parameter<Bytes>("next", ""))); });
   routes.post("/api/list/{source}", web::anyone,
               [](Request& request) { return request.query(list(request.path("source"), request.body<Bytes>())); });
   return routes;
@@ -185,6 +191,44 @@ TEST_CASE("a Patch tells null from an absent field") {
     CHECK(patch(R"({"order":3,"title":"a"})") == R"(200 [{"order":3,"title":"a"},false])");
     expect_answer(patch(R"({"order":[3]})"), "400", "body.order must be an integer");
   }
+}
+
+TEST_CASE("a command refuses null for a Patch, which would keep the field that a route clears") {
+  WebSite site(routes_of(true), program(), {.http = {.token = "root"}});
+  const auto call = [&](std::string_view body) {
+    return site.brief("POST", "/commands/echo_change?typed", body, shop::bearer("root"));
+  };
+  expect_answer(call(R"({"order":null})"), "400", "write [null] to clear it");
+  expect_answer(call(R"({"order":[null]})"), "200", R"("order":[null])");
+  expect_answer(call(R"({"title":["a"]})"), "200", R"("title":["a"])");
+}
+
+TEST_CASE("with the web's JSON, the error for an enumeration offers only what is accepted") {
+  WebSite site(routes_of(true), program());
+  for (const char* field : {R"("size":1)", R"("size":"huge")", R"("size":"stored:1")", R"("size":true)"})
+    expect_answer(put_field(site, field), "400", R"(body.size must be one of small, large")");
+}
+
+TEST_CASE("a malformed token is not taken for a missing one") {
+  WebSite site(routes_of(true), program());
+  const std::string ann = site.sign_in(users, "ann");
+  for (const std::string& token : {"Bearer " + ann, fmt::format(R"({{"token":"{}"}})", ann)})
+    expect_answer(site.brief("POST", "/commands/fill", "[]", shop::bearer(token)), "401", "does not know the token");
+  expect_answer(site.brief("POST", "/commands/fill", "[]"), "401", "needs a token");
+}
+
+TEST_CASE("with the web's JSON, the cursor of a Page with text keys needs no escaping in a URL") {
+  WebSite site(routes_of(true), program());
+  REQUIRE(site.db().migrate());
+  const std::vector<std::string> keys{"a", "c a", "c#", "c%41", "c&d", "c+a", "c+b", "d", "~b64~YQ", "é"};
+  for (const std::string& key : keys) REQUIRE(site.db().call(add_word(key)));
+  std::string next;
+  for (const std::string& key : keys) {
+    const std::string answer = site.brief("GET", "/api/words?next=" + next);
+    REQUIRE_MESSAGE(answer.starts_with(fmt::format(R"(200 {{"rows":[["{}",1]])", key)), answer);
+    REQUIRE(decode_value(typed_argument(cursor_in(answer)), next));
+  }
+  CHECK(next.empty());
 }
 
 TEST_CASE("with the web's JSON, repeated parameters fill a container, and an empty number is absent") {

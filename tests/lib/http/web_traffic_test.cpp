@@ -126,5 +126,19 @@ TEST_CASE("close() lets a handler finish for as long as Options::shutdown_grace 
   CHECK(closed.get());
 }
 
+TEST_CASE("close() logs that a handler has outlived Options::shutdown_grace") {
+  std::optional<WebSite> site;
+  shop::Gate gate;
+  web::Routes routes;
+  routes.post("/api/pay", web::anyone, [wait = gate.waiter()](web::Request&) { wait(); });
+  site.emplace(routes, Commands(), WebSite::Settings{.change = [](Options& all) { all.shutdown_grace = 1ms; }});
+  const shop::Connection client(*site, "POST", "/api/pay");
+  REQUIRE(gate.holds(1));
+  auto closed = std::async(std::launch::async, [&] { return site->db().close().has_value(); });
+  CHECK(eventually([&] { return !site->logged("shutdown_grace").empty(); }));
+  gate.open();
+  CHECK(closed.get());
+}
+
 }  // namespace
 }  // namespace flotilla::test::web_traffic
