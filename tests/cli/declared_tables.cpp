@@ -10,6 +10,7 @@
 //   renamed  has no indexes, calls the city of a user `town`, and gives `relocate` other parameters
 //   timers   has commands that start timers
 //   values   has tables with UUIDs, decimals, enumerations and times, and a sequence
+//   uploads  has a query with blobs and patches
 //   cents    has prices as integers, and `amounts` has them as decimals
 //   company  has tables with rules; `headless` drops one of them, and `misruled` changes two, as it must not
 // With CORRECTABLE in the environment, the program adds model::correctable().
@@ -24,7 +25,9 @@
 
 #include "../model/company.hpp"
 #include "flotilla/model.hpp"
+#include "flotilla/model/blob.hpp"
 #include "flotilla/model/import.hpp"
+#include "flotilla/model/patch.hpp"
 #include "flotilla/redis.hpp"
 #include "flotilla/replay.hpp"
 #include "flotilla/standard.hpp"
@@ -95,6 +98,12 @@ struct Bill {
   std::optional<float> level;
   std::optional<std::vector<std::string>> tags;
   std::optional<std::vector<std::uint8_t>> image;
+};
+struct Upload {
+  std::optional<model::Blob> data;
+  model::Patch<int> order;
+  model::Patch<model::Blob> preview;
+  std::optional<std::map<model::Blob, int>> counts;
 };
 struct Move {
   int user = 0;
@@ -298,6 +307,11 @@ int main(int count, char** arguments) {
       .add(model::import_duplicates());
   if (is_version("payments")) add_payments(commands);
   if (is_version("values")) add_values(commands);
+  if (is_version("uploads")) {
+    using Both = std::pair<Upload, model::Patch<int>>;
+    commands.add(model::Query<Both(Upload, model::Patch<int>)>{"same_upload"},
+                 [](model::Reader, const Upload& upload, model::Patch<int> order) { return Both(upload, order); });
+  }
   if (is_version("cents")) add_prices<std::int64_t>(commands);
   if (is_version("amounts")) add_prices<value_types::Money>(commands);
   if (is_version("company") || is_version("headless") || is_version("misruled")) add_company(commands);

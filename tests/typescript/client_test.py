@@ -12,6 +12,7 @@ import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
 MODULES = HERE / 'node_modules'
+GENERATOR = 'node_modules/.bin/flotilla-types'
 sys.path.append(str(HERE.parent / 'cli'))
 from schema_case import SchemaCase, application  # noqa: E402
 
@@ -90,24 +91,37 @@ class Client(SchemaCase):
             'saved': {'result': None}, 'city': 'Rome', 'refused': [422, 'sold_out'], 'emails': ['007'],
             'hasIndex': True, 'caller': 'web', 'rows': [[7, ['new']]], 'parts': ['top', 'inner', 'core']})
 
-    def test_our_client_has_true_types(self):
-        member = self.serve(application('values'))
-        self.ask(member, 'migrate')
+    def install_our_client(self):
         (self.files / 'node_modules').unlink()
         (self.files / 'package.json').write_text('{"type": "module"}')
         package = subprocess.check_output([HERE / '../../lib/typescript/pack.sh', self.files], text=True).strip()
         subprocess.run(['npm', 'install', '--offline', '--silent', package], cwd=self.files, check=True)
-        for name, target in ('plain.json', '/openapi.json'), ('stored.json', '/openapi.json?typed'):
-            (self.files / name).write_text(member.http('GET', target)[1], encoding='latin-1')
-        generator = 'node_modules/.bin/flotilla-types'
-        self.assertIn('Use /openapi.json?typed', self.node(generator, 'plain.json', 'plain.ts').stderr)
-        shutil.copy(HERE / 'typed.ts', self.files)
+
+    def run_typed(self, name, member):
+        """Compiles a program of this directory with the member's types, and runs it."""
+        shutil.copy(HERE / f'{name}.ts', self.files)
         compiler = [MODULES / '.bin/tsc', '--strict', '--skipDefaultLibCheck', '--target', 'es2022', '--module',
                     'nodenext', '--typeRoots', HERE / '../javascript/node_modules/@types', '--types', 'node']
-        for words in ([generator, member.address, 'api.ts'], [generator, 'stored.json', 'stored.ts'],
-                      [*compiler, 'typed.ts'], ['typed.js', member.address]):
+        for words in [GENERATOR, member.address, 'api.ts'], [*compiler, f'{name}.ts'], [f'{name}.js', member.address]:
             ran = self.node(*words)
             self.assertEqual(ran.returncode, 0, ran.stdout + ran.stderr)
+
+    def test_our_client_has_true_types(self):
+        member = self.serve(application('values'))
+        self.ask(member, 'migrate')
+        self.install_our_client()
+        for name, target in ('plain.json', '/openapi.json'), ('stored.json', '/openapi.json?typed'):
+            (self.files / name).write_text(member.http('GET', target)[1], encoding='latin-1')
+        self.assertIn('Use /openapi.json?typed', self.node(GENERATOR, 'plain.json', 'plain.ts').stderr)
+        made = self.node(GENERATOR, 'stored.json', 'stored.ts')
+        self.assertEqual(made.returncode, 0, made.stderr)
+        self.run_typed('typed', member)
+
+    def test_our_client_keeps_blobs_and_patches(self):
+        member = self.serve(application('uploads'))
+        self.ask(member, 'migrate')
+        self.install_our_client()
+        self.run_typed('uploads', member)
 
 
 if not shutil.which('node') or not MODULES.is_dir():

@@ -179,6 +179,46 @@ testAllWays('signOut() follows the pending calls, ends all else, and asks for no
   await client.signOut();
 });
 
+testWays(['socket', 'http'], 'a client never acts as another user than its first one', async (context, title) => {
+  const [ann, eve] = await Promise.all(['ann', 'eve'].map((user) => auction.signIn('web', user)));
+  let current = ann;
+  const client = connect(context, members, () => current);
+  const seen = new Seen();
+  const live = client.live('board', [], seen);
+  await client.call('open_lot', { title, price: 0 });
+  current = eve;
+  await connect(context, members, ann).signOut();
+  const denied = { name: 'Denied', code: 'signed_out', message: /another user/ };
+  await assert.rejects(client.call('open_lot', { title, price: 1 }), denied);
+  await assert.rejects(client.query('board'), denied);
+  await seen.fails(denied);
+  assert.ok(live.hasEnded);
+  current = tokens.web;
+  await assert.rejects(client.call('open_lot', { title, price: 2 }), denied);
+  current = eve;
+  await client.signOut();
+  await connect(context, members, eve).query('board');
+  assert.deepEqual(await pricesOf(title), [0]);
+});
+
+testWays(['socket'], 'a sign-out that a frozen member has received has an unknown outcome', async (context) => {
+  const token = await auction.signIn('web', 'ann');
+  const [member] = members;
+  member.process.kill('SIGSTOP');
+  try {
+    await assert.rejects(connect(context, [member], token).signOut({ timeoutMs: 1000 }), { name: 'OutcomeUnknown', message: /signOut\(\) again/ });
+  } finally {
+    member.process.kill('SIGCONT');
+  }
+});
+
+testWays(['socket', 'http'], 'close() lets a sign-out finish', async (context) => {
+  const token = await auction.signIn('web', 'ann');
+  const client = connect(context, members, token);
+  await Promise.all([client.signOut(), client.close()]);
+  await assert.rejects(connect(context, members, token).query('board'), { status: 401 });
+});
+
 testWays(['socket', 'http'], 'null in place of a token ends calls and live queries', async (context) => {
   const client = connect(context, members, () => null);
   const seen = new Seen();

@@ -47,6 +47,12 @@ std::string meaning_of_number(const detail::TypeTree& type) {
   return names;
 }
 
+/// Names the types whose JSON looks like that of a string or a tuple, so that a client can give them forms of their own.
+Json with_cpp_type(Json schema, const detail::TypeTree& type) {
+  if (type.is_blob || type.is_nullable) schema["x-flotilla-type"] = type.is_blob ? "blob" : "nullable";
+  return schema;
+}
+
 class SchemaWriter {
  public:
   SchemaWriter(Json& document, const std::string& owner, ValueUse use)
@@ -55,7 +61,7 @@ class SchemaWriter {
   Json describe(const detail::TypeTree& type, const detail::TypesAround* around) {
     const encoding::Scalar scalar(type);
     Json text = scalar.is_optional() ? Json() : string_schema(scalar);
-    if (text.is_null()) return describe_stored(type, around);
+    if (text.is_null()) return with_cpp_type(describe_stored(type, around), type);
     const bool is_number =
         scalar.kind() == encoding::Scalar::Kind::integer || scalar.kind() == encoding::Scalar::Kind::floating;
     if (type.scale || type.is_uuid || (use_ == ValueUse::readable && !is_number)) return text;

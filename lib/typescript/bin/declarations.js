@@ -4,7 +4,7 @@
 
 const results = {
   unknown: 'unknown', null: 'null', boolean: 'boolean', string: 'string',
-  integer: 'number', bigint: 'bigint', float: 'number', text: 'string', time: 'string', duration: 'string',
+  integer: 'number', bigint: 'bigint', float: 'number', text: 'string', blob: 'Uint8Array', time: 'string', duration: 'string',
 };
 const args = {
   ...results, bigint: 'bigint | number', float: 'number | bigint', text: 'string | Uint8Array',
@@ -28,11 +28,12 @@ function typeOf(shape, isArgument) {
   if ('names' in shape) return [...shape.names.map((name) => JSON.stringify(name)), '(string & {})'].join(' | ');
   if ('is' in shape) return String(shape.is);
   if ('anyOf' in shape) return shape.anyOf.map(inner).join(' | ');
+  if ('patch' in shape) return `${inner(shape.patch)} | undefined`;
   if ('list' in shape) return `${isArgument ? 'ReadonlyArray' : 'Array'}<${inner(shape.list)}>`;
   if ('tuple' in shape) return `${isArgument ? 'readonly ' : ''}[${shape.tuple.map(inner).join(', ')}]`;
   if ('map' in shape) return `{ [key: string]: ${inner(shape.map)} }`;
   const fields = Object.entries(shape.fields).map(([name, part]) => {
-    const isOptional = isArgument && typeof part === 'object' && 'anyOf' in part && part.anyOf.includes('null');
+    const isOptional = typeof part === 'object' && ('patch' in part || (isArgument && 'anyOf' in part && part.anyOf.includes('null')));
     return `${keyOf(name)}${isOptional ? '?' : ''}: ${inner(part)}`;
   });
   return `{ ${fields.join('; ')} }`;
@@ -55,7 +56,7 @@ function shapesOf(signatures) {
 /** @param {Signatures} signatures */
 function argumentShapesOf(signatures) {
   const shapes = Object.entries(signatures).map(([name, one]) => [name, one.args]);
-  return JSON.stringify(Object.fromEntries(shapes.filter(([, shape]) => /"(time|duration|named)"/.test(JSON.stringify(shape)))));
+  return JSON.stringify(Object.fromEntries(shapes.filter(([, shape]) => /"(time|duration|blob|patch|named)"/.test(JSON.stringify(shape)))));
 }
 
 /** @param {Description} description */

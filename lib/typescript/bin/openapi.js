@@ -5,7 +5,7 @@ import { mapValues } from '../src/values.js';
 /**
  * @typedef {{ $ref?: string, type?: string, maximum?: number, maxItems?: number, pattern?: string, enum?: (string | number)[],
  *   anyOf?: Schema[], oneOf?: Schema[], items?: Schema, prefixItems?: Schema[], properties?: Record<string, Schema>,
- *   additionalProperties?: Schema | boolean, format?: string }} Schema
+ *   additionalProperties?: Schema | boolean, format?: string, 'x-flotilla-type'?: string }} Schema
  * @typedef {{ content: Record<string, { schema: Schema }> }} Body
  * @typedef {{ operationId?: string, parameters?: Schema[], requestBody: Body, responses: Record<string, Body> }} Operation
  * @typedef {{ paths: Record<string, { post?: Operation }>, components: { schemas: Record<string, Schema> } }} Document
@@ -42,6 +42,10 @@ export function describe(document) {
    */
   function shapeOf(schema = {}) {
     const { $ref, type, anyOf = schema.oneOf, enum: values, additionalProperties: others } = schema;
+    if (isBlob(schema)) return 'blob';
+    if (anyOf?.[0]['x-flotilla-type'] === 'nullable') return { patch: shapeOf(anyOf[0].prefixItems?.[0]) };
+    // The keys of an object cannot be bytes, so a map of blobs keeps only its form as a list of pairs.
+    if (anyOf?.[0].type === 'object' && isBlob(anyOf[1]?.items?.prefixItems?.[0])) return shapeOf(anyOf[1]);
     if ($ref) return component($ref.slice($ref.lastIndexOf('/') + 1));
     // The client converts the strings that stand for large integers, NaN and the infinities.
     if (anyOf?.[1]?.pattern === '^-?[0-9]+$') return 'bigint';
@@ -82,6 +86,11 @@ export function describe(document) {
   if (Object.values(commands).some(isPlain)) throw new Error('this document lacks the names of fields. Use /openapi.json?typed');
   const isReadable = [...Object.values(commands), ...Object.values(queries)].some((one) => takes(one, 'always_readable'));
   return { isReadable, commands: mapValues(commands, signatureOf), queries: mapValues(queries, signatureOf), named };
+}
+
+/** @param {Schema | undefined} schema */
+function isBlob(schema) {
+  return schema?.['x-flotilla-type'] === 'blob';
 }
 
 /**

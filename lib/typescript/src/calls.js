@@ -104,8 +104,7 @@ export class CallQueue {
    * @param {unknown} why
    */
   #fail(call, why) {
-    const { requestId } = call.request;
-    call.caller?.reject(call.copies > 0 && requestId !== undefined ? new OutcomeUnknown(requestId, why) : why);
+    call.caller?.reject(call.copies > 0 ? new OutcomeUnknown(call.request.requestId ?? '', why) : why);
     call.caller = undefined;
   }
 

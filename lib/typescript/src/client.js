@@ -1,5 +1,6 @@
 /** @import { ArgsAnd, CallOptions, ClientOptions, Functions, LiveQuery, Observer } from './types.js' */
 /** @import { QueryOptions, Question, Rows, SqlValue, Untyped } from './types.js' */
+import { argumentOf } from './arguments.js';
 import { CallQueue } from './calls.js';
 import { Cluster } from './cluster.js';
 import { FlotillaError, isOfToken, signedOut } from './errors.js';
@@ -11,8 +12,7 @@ import { newRequestId } from './request_id.js';
 import { fitsSocket, openSocket } from './socket.js';
 import { openStreams } from './streams.js';
 import { Tokens } from './tokens.js';
-import { checkUnits } from './units.js';
-import { isObject, typed, untyped } from './values.js';
+import { absent, isObject, typed, untyped } from './values.js';
 
 /**
  * A misspelled `requestId`, or an argument in the place of the options, must not pass unnoticed.
@@ -173,10 +173,11 @@ export class Client {
     }
   }
 
-  /** Stops all live queries, and fails the calls that are under way. */
+  /** Stops all live queries, and fails the calls that are under way, unless signOut() waits for them. */
   close() {
     const why = this.#cluster.close();
-    this.#calls.end(why);
+    if (this.#isSignedOut) void this.#calls.ended.then(() => this.#calls.end(why));
+    else this.#calls.end(why);
     this.#queries.end(why);
     for (const group of this.#groups) group.end();
   }
@@ -194,8 +195,8 @@ export class Client {
   #bodyOf(kind, name, args) {
     const list = isObject(args) ? [args] : args;
     if (!Array.isArray(list)) throw new TypeError('the arguments are an array such as ["alice", 90], or one object');
-    if (this.#api && Object.hasOwn(this.#api.args[kind], name)) checkUnits(list, this.#api.args[kind][name], this.#api.named);
-    return stringify(list);
+    const api = this.#api;
+    return stringify(api && Object.hasOwn(api.args[kind], name) ? argumentOf(list, api.args[kind][name], api.named) : list);
   }
 
   /**
@@ -255,7 +256,7 @@ export class Client {
   #convert(kind, name, json) {
     if (!this.#api || !Object.hasOwn(this.#api[kind], name)) return untyped(json);
     const value = typed(json, this.#api[kind][name], this.#api.named);
-    if (value !== undefined) return value;
+    if (value !== undefined) return value === absent ? undefined : value;
     const problem = `the result of "${name}" is not of its generated type. Run flotilla-types again`;
     if (kind === 'queries') throw new FlotillaError(problem, 'version_unsupported');
     throw new FlotillaError(`the command has taken effect, but ${problem}`, 'already_applied');

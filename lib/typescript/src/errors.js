@@ -43,12 +43,12 @@ export class OutcomeUnknown extends FlotillaError {
   name = 'OutcomeUnknown';
 
   /**
-   * @param {string} requestId
+   * @param {string} requestId is empty for a sign-out
    * @param {unknown} cause
    */
   constructor(requestId, cause) {
-    super(`the command may have taken effect, or may still do so. Repeat it with the request id ${requestId}. ` +
-      `It ended with: ${reasonOf(cause)}`, 'outcome_unknown', { cause });
+    const [what, advice] = requestId ? ['command', `Repeat it with the request id ${requestId}`] : ['sign-out', 'Call signOut() again'];
+    super(`the ${what} may have taken effect, or may still do so. ${advice}. It ended with: ${reasonOf(cause)}`, 'outcome_unknown', { cause });
     this.requestId = requestId;
   }
 }
@@ -59,8 +59,8 @@ export class Silent extends Error {}
 /** A member can be reached, but runs no request from a WebSocket. */
 export class NoSocket extends Error {}
 
-export function signedOut() {
-  return Object.assign(new Denied('the user is signed out', 'signed_out'), { status: 401 });
+export function signedOut(message = 'the user is signed out') {
+  return Object.assign(new Denied(message, 'signed_out'), { status: 401 });
 }
 
 /** @param {Message} failure */

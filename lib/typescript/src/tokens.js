@@ -6,13 +6,24 @@ import { wait } from './waiting.js';
 /** @param {unknown} token one from a file ends with a line break */
 const checked = (token) => headerValue('a token', typeof token === 'string' ? token.trimEnd() : token);
 
+/**
+ * Returns the issuer and the user of a sign-in (src/client/token_text.hpp), and undefined for any other token.
+ * @param {string} token
+ */
+const userOf = (token) => /^flt_([^~]+~[0-9a-f]+)~/.exec(token)?.[1];
+
 export class TokenIsLate extends Unavailable {
   constructor() {
     super('the function `token` has not returned in time', 'timeout');
   }
 }
 
-/** The token of a client. All calls and live queries share one renewal. */
+/**
+ * The token of a client. All calls and live queries share one renewal.
+ *
+ * Invariant: after its first sign-in, a client uses only sign-ins of the same user. Otherwise, a call that one user has made could
+ * be repeated as the next one, and live queries would show another user's rows.
+ */
 export class Tokens {
   #source;
   /** @type {string | undefined} */
@@ -20,15 +31,20 @@ export class Tokens {
   /** @type {Promise<string> | undefined} */
   #renewal;
   #renewalBegan = 0;
+  /** @type {string | undefined} */
+  #user;
 
   /** @param {ClientOptions['token']} source */
   constructor(source) {
     this.exist = source !== undefined;
     if (typeof source === 'function') {
       this.#source = async () => {
-        const token = await source();
-        if (token === null) throw signedOut();
-        return checked(token);
+        const answer = await source();
+        if (answer === null) throw signedOut();
+        const token = checked(answer);
+        this.#user ??= userOf(token);
+        if (userOf(token) !== this.#user) throw signedOut('the user is signed out, and a token of another user needs a new client');
+        return token;
       };
     } else if (this.exist) {
       this.#token = checked(source);

@@ -4,7 +4,7 @@ import type { FlotillaError } from './errors.js';
 export interface ClientOptions<F extends Functions = Untyped> {
   /**
    * A function is called for the first request, and again whenever a member no longer accepts its last token. It returns null
-   * if the user is signed out.
+   * if the user is signed out. A token of another user counts as null.
    */
   token?: string | (() => string | null | Promise<string | null>) | undefined;
   /** What `flotilla-types` has generated for your program. */
@@ -55,9 +55,9 @@ export interface Rows {
 
 /** Describes a value at run time. */
 export type Shape =
-  | 'unknown' | 'null' | 'boolean' | 'integer' | 'bigint' | 'float' | 'string' | 'text' | 'time' | 'duration'
+  | 'unknown' | 'null' | 'boolean' | 'integer' | 'bigint' | 'float' | 'string' | 'text' | 'blob' | 'time' | 'duration'
   | { names: string[] } | { is: number } | { list: Shape } | { tuple: Shape[] } | { map: Shape }
-  | { fields: Record<string, Shape> } | { anyOf: Shape[] } | { named: string };
+  | { fields: Record<string, Shape> } | { anyOf: Shape[] } | { named: string } | { patch: Shape };
 
 export interface Signature {
   args: unknown;
@@ -75,7 +75,7 @@ export interface Api<F extends Functions = Functions> {
   commands: Record<string, Shape>;
   queries: Record<string, Shape>;
   named: Record<string, Shape>;
-  /** The shapes of those arguments that may contain a time or a duration. */
+  /** The shapes of those arguments that may contain a time, a duration, a blob or a patch. */
   args: Record<keyof Functions, Record<string, Shape>>;
   /** Is never set, and only carries the types. */
   functions?: F;

@@ -1,6 +1,9 @@
 // Turns the JSON of a result into the value that its generated type promises.
 /** @import { Shape } from './types.js' */
-import { bytesIn, textOf } from './text.js';
+import { bytesIn, bytesOf, textOf } from './text.js';
+
+/** Stands for a model::Patch that is absent, because typed() returns undefined for a mismatch. */
+export const absent = Symbol('absent');
 
 /**
  * @param {unknown} value
@@ -42,6 +45,7 @@ const scalars = {
     const bytes = bytesIn(json);
     return bytes ? textOf(bytes) : scalars.string(json);
   },
+  blob: (json) => typeof json === 'string' ? bytesOf(json) : bytesIn(json),
   float(json) {
     const bytes = bytesIn(json);
     if (bytes?.length === 8) return new DataView(bytes.buffer).getFloat64(0);
@@ -50,9 +54,22 @@ const scalars = {
   },
 };
 
-/** @param {object} parts */
+/** @param {unknown[] | Record<string, unknown>} parts */
 function ifComplete(parts) {
-  return Object.values(parts).includes(undefined) ? undefined : parts;
+  const values = Object.values(parts);
+  if (values.includes(undefined)) return undefined;
+  if (!values.includes(absent)) return parts;
+  if (Array.isArray(parts)) return parts.map((part) => part === absent ? undefined : part);
+  return Object.fromEntries(Object.entries(parts).filter(([, part]) => part !== absent));
+}
+
+/**
+ * Whether this is a map with blobs as keys. It is always a list of pairs, although a member sends an object if the keys are UTF-8.
+ * @param {Shape} shape
+ */
+export function hasBlobKeys(shape) {
+  return typeof shape === 'object' && 'list' in shape && typeof shape.list === 'object' && 'tuple' in shape.list &&
+    shape.list.tuple[0] === 'blob';
 }
 
 /**
@@ -68,13 +85,15 @@ export function typed(json, shape, named) {
   if ('names' in shape) return scalars.string(json);
   if ('is' in shape) return json === shape.is ? json : undefined;
   if ('anyOf' in shape) return shape.anyOf.map((one) => typed(json, one, named)).find((value) => value !== undefined);
+  if ('patch' in shape) return json === null ? absent : Array.isArray(json) ? typed(json[0], shape.patch, named) : undefined;
+  if (isObject(json) && hasBlobKeys(shape)) return typed(Object.entries(json), shape, named);
   if (Array.isArray(json)) {
     if ('list' in shape) return ifComplete(json.map((item) => typed(item, shape.list, named)));
     if (!('tuple' in shape) || json.length !== shape.tuple.length) return undefined;
     // This stops at the position of a variant, so only one alternative is converted.
     /** @type {unknown[]} */
     const items = [];
-    return shape.tuple.every((part, at) => (items[at] = typed(json[at], part, named)) !== undefined) ? items : undefined;
+    return shape.tuple.every((part, at) => (items[at] = typed(json[at], part, named)) !== undefined) ? ifComplete(items) : undefined;
   }
   if (!isObject(json)) return undefined;
   if ('map' in shape) return ifComplete(mapValues(json, (value) => typed(value, shape.map, named)));
