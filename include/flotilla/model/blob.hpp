@@ -14,6 +14,7 @@ namespace flotilla::model {
 struct Blob {
   Bytes bytes;
 
+  // NOLINTNEXTLINE(modernize-use-nullptr): it mistakes the 0 of the generated comparison for a pointer
   friend auto operator<=>(const Blob&, const Blob&) = default;
 };
 
