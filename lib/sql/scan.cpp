@@ -138,9 +138,9 @@ bool Scan::seek_spellings(const std::vector<std::string>& beginnings) {
   for (const std::string& beginning : beginnings) list_spellings(beginning);
   // One beginning may begin with another, as stored: does with an enumerator named stored.
   std::ranges::sort(list_);
-  const auto repeated = std::ranges::unique(list_);
-  run_->budget.release(repeated.size() * listed_pair_bytes);
-  list_.erase(repeated.begin(), repeated.end());
+  const auto repeated = std::unique(list_.begin(), list_.end());
+  run_->budget.release(static_cast<std::size_t>(list_.end() - repeated) * listed_pair_bytes);
+  list_.erase(repeated, list_.end());
   mode_ = Mode::list;
   return advance_otherwise();
 }
