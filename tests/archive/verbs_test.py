@@ -144,7 +144,8 @@ class Verbs(ArchiveCase):
         copy.close()
         self.put([member], 'later')
         _, foreign, own = sorted(member.archive.glob('*/*'))
-        self.assertCountEqual(re.findall(r'--branch (\S+)', self.failed_restore(member.archive)), [foreign.name, own.name])
+        self.assertCountEqual(re.findall(r'--branch (\S+)', self.failed_restore(member.archive)),
+                              [foreign.name, own.name])
         self.assertIn('--branch', self.problems(member.archive))
         self.assertIn('--branch', self.refusal('log', member.archive))
         for folder, keys in (first, ['later', 'live', 'shared']), (foreign, ['rehearsal', 'shared']):

@@ -164,7 +164,8 @@ class Runbook(ArchiveCase):
         self.type('cp -a elsewhere archive',
                   'for folder in archive/*/*/; do truncate -s 50 "$(ls "$folder"*.journal | tail -n 1)"; done')
         self.assertIn('--ignore-archive', self.type(recover + ' --yes', status=1))
-        self.type('rm -r archive', 'mv elsewhere archive', 'cp -a n2 copy', 'flotilla recover --yes --ignore-archive copy')
+        self.type('rm -r archive', 'mv elsewhere archive', 'cp -a n2 copy')
+        self.type('flotilla recover --yes --ignore-archive copy')
         said = self.type(recover, answer='y\n', status=1)
         self.type(re.search(r'`(flotilla restore .*?)`', said)[1])
         self.start_the_new_cluster('NEW')

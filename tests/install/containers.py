@@ -179,7 +179,8 @@ class StatefulSet:
 
     def container(self, pod):
         shared = {self.secret["name"]: self.given, "flotilla-archive": work / f"{self.name}-archive"}
-        volumes = {one["mountPath"]: shared.get(one["name"], work / pod / one["name"]) for one in self.main["volumeMounts"]}
+        volumes = {one["mountPath"]: shared.get(one["name"], work / pod / one["name"])
+                   for one in self.main["volumeMounts"]}
         return Container(volumes, {one["name"]: one.get("value", pod) for one in self.main["env"]})
 
     def words(self, member):
@@ -279,7 +280,8 @@ def roll_back(release, revision):
     kinds = ("SuccessCriteriaMet", "Complete") if has_passed else ("FailureTarget", "Failed")
     status = {"startTime": now, "conditions": [{"type": kind, "status": "True"} for kind in kinds]}
     status |= {"succeeded": 1, "completionTime": now} if has_passed else {"failed": 1}
-    run(*kubectl, "patch", "job", name, "--subresource=status", "--type=merge", "--patch", json.dumps({"status": status}))
+    run(*kubectl, "patch", "job", name, "--subresource=status", "--type=merge",
+        "--patch", json.dumps({"status": status}))
     return process.wait() == 0
 
 
@@ -306,7 +308,8 @@ def tenants_stay_apart(one):
         volumes: [{name: archive, persistentVolumeClaim: {claimName: archive}}]
         volumeMounts: [{name: archive, mountPath: /archive}]
         tolerations: [{key: database, operator: Exists}]
-        topologySpreadConstraints: [{topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: DoNotSchedule}]
+        topologySpreadConstraints:
+          [{topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: DoNotSchedule}]
         podAnnotations: {example.com/team: shop}
     """)
     notes = run(*deploy("shop-members"), "--values=values.yaml")
@@ -402,7 +405,8 @@ def scaling_is_guarded():
 
 def older_release_is_upgraded():
     """With --reuse-values, the new templates get only the values that the chart of 1.2 had."""
-    files = subprocess.run(["git", "-C", root, "archive", "--prefix=older/", "0fe8a8b1:packaging/helm"], capture_output=True)
+    files = subprocess.run(["git", "-C", root, "archive", "--prefix=older/", "0fe8a8b1:packaging/helm"],
+                           capture_output=True)
     if files.returncode != 0:
         return print("containers: the upgrade from 1.2 is skipped, because it needs the history of the repository")
     subprocess.run(["tar", "--extract", "--no-same-owner"], input=files.stdout, check=True)
