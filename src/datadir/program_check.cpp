@@ -43,4 +43,8 @@ Result<void> finish_program_check(const Opened& started) {
   return with_advice_to_close(started, std::move(fits));
 }
 
+Result<void> check_replayed(const Opened& started) {
+  return with_advice_to_close(started, started.store->check_replayed());
+}
+
 }  // namespace flotilla::datadir

@@ -16,5 +16,7 @@ namespace flotilla::datadir {
                                          std::uint64_t deferred_rows_min);
 /// Checks the rows now if check_program() has left them out, because the start is about to run commands.
 [[nodiscard]] Result<void> finish_program_check(const Opened& started);
+/// Checks the types again, after the start has run commands.
+[[nodiscard]] Result<void> check_replayed(const Opened& started);
 
 }  // namespace flotilla::datadir

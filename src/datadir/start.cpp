@@ -535,7 +535,7 @@ Result<Opened> start_member(const Surroundings& surroundings, const Options& opt
     if (started->store->applied_index() >= runnable || !started->is_alone()) break;
     last = runnable;  // the whole log of an only voter is committed
   }
-  if (auto fits = last > checked ? started->store->check_replayed() : Result<void>(); !fits) return fail(fits.error());
+  if (auto fits = last > checked ? check_replayed(*started) : Result<void>(); !fits) return fail(fits.error());
   if (auto kept = check_journal_continues(files, options, *started->store); !kept) return fail(kept.error());
   if (auto kept = checked > checkpoint ? checkpoint_redone(*started) : Result<void>(); !kept) return fail(kept.error());
   update_journal_marker(files, options);

@@ -57,7 +57,8 @@ class MixedVoters(Case):
     def test_the_new_behaviour_begins_after_the_upgrade_and_the_old_release_opens_its_data(self):
         self.cluster(old, old, old)
         self.check_changes((new, new, new), True)
-        self.roll_out('moved', (old, old, old))
+        for member in self.members:  # after a kill, release 1.2 would run the last entries in its own way
+            restart(member, old('moved'))
         self.members[1].run('call', 'set_balance', 9, 90)
         self.check_agreement()
 

@@ -156,21 +156,24 @@ bool follow_advice(World& world, const Error& error) {
   return false;
 }
 
-void take_back_unrefused_edits(World& world) {
+bool take_back_unrefused_edits(World& world) {
+  bool has_any = false;
   for (const auto& part : world.features()) {
     Rollout& rollout = part->rollout;
     if (!part->is_empty_table() || rollout.may_have_steps || part->versions[rollout.target].verdict != Verdict::wrong)
       continue;
     world.say(fmt::format("the author takes back the edit of the empty table {}", part->name));
     rollout.target = rollout.base;
+    has_any = true;
   }
+  return has_any;
 }
 
 void upgrade(World& world, std::size_t member, bool has_reported = false) {
   for (;;) {
     const Result<void> started = install(world, member, program_at(world, &Rollout::target), has_reported);
-    if (started) return take_back_unrefused_edits(world);
-    if (!follow_advice(world, started.error()))
+    if (started && !take_back_unrefused_edits(world)) return;
+    if (!started && !follow_advice(world, started.error()))
       throw Violation("a program is refused without a true cause", started.error().message());
   }
 }

@@ -106,7 +106,9 @@ bool TablePart::excuses_write(const Error& error, const Model&) const {
 
 bool TablePart::excuses_read(const Order& order, const Result<Page>& answer) const {
   if (answer || !is_not_ready(answer.error()) || order.index.empty()) return false;
-  if (meant.empty() && rollout.is_pending() && versions[rollout.edit].verdict == Verdict::wrong) return true;
+  // To an empty table, a wrong edit or a rollback after its step gives new types, whose indexes need a migration.
+  const bool may_be_retyped = versions[rollout.edit].verdict == Verdict::wrong || rollout.may_have_steps;
+  if (meant.empty() && rollout.is_pending() && may_be_retyped) return true;
   const auto is_kept_by = [&](std::size_t version) {
     return std::ranges::any_of(codes_[version].orders,
                                [&](const Order& one) { return one.index == order.index && !one.is_dropped; });

@@ -137,6 +137,7 @@ class Transfers final : public Feature {
     if (rollout.target == rollout.edit && world.draw(2) == 0) return may_have_timers_ = true, false;
     const std::vector<Bytes> timers = waiting(world.read(0));
     cancel_all(world, timers);
+    for (std::size_t member = 0; member < member_count; ++member) world.read(member);  // a start judges its own data
     return true;
   }
 
