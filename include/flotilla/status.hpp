@@ -252,7 +252,7 @@ struct Status {
 
   /// The part of the write buffer that waits to be stored in LMDB; see Options::write_buffer_bytes.
   std::uint64_t buffered_bytes = 0;
-  /// Whether this member has no write buffer, and has lately spent much time on rewriting pages for small changes.
+  /// Only members of releases 1.1 and 1.2 set this. Later ones turn their write buffer on by themselves.
   bool write_buffer_would_help = false;
 
   /// This member's part of the archive; see Options::journal_dir.

@@ -256,14 +256,13 @@ Finding find_outage(Assessment& facts) {
 }
 
 Problem fragmented_file(const Address& address, const Status& status) {
-  return {
-      fmt::format("{} stores large values slowly, because the free pages of its file are scattered.", address),
-      status.compacting
-          ? "It is compacting the file, which ends that."
-          : fmt::format("Compact the file with `flotilla compact -c {}`. If this keeps coming back, restart the member "
-                        "with --write-buffer 64MiB; see docs/tuning.md#large-values.",
-                        address),
-      "fragmented", address};
+  return {fmt::format("{} stores large values slowly, because the free pages of its file are scattered.", address),
+          status.compacting
+              ? "It is compacting the file, which ends that."
+              : fmt::format("Compact the file with `flotilla compact -c {}`. If this keeps coming back, see "
+                            "docs/tuning.md#large-values.",
+                            address),
+          "fragmented", address};
 }
 
 /// The cluster has gone on, so this is only a note.
@@ -336,11 +335,6 @@ Health assess_cluster(const std::vector<MemberAnswer>& answers, const Status& be
   for (const MemberHealth& member : health.members) {
     if (member.status && member.status->fragmented)
       health.notes.push_back(fragmented_file(member.info.address, *member.status));
-    if (!member.status || !member.status->write_buffer_would_help) continue;
-    health.notes.push_back({fmt::format("{} rewrites many pages for small changes.", member.info.address),
-                            "A write buffer would make it faster. Restart it with --write-buffer 64MiB "
-                            "(Options::write_buffer_bytes); see docs/tuning.md.",
-                            "write_buffer", member.info.address});
   }
   health.condition = !facts.available   ? Condition::unavailable
                      : problems.empty() ? Condition::healthy

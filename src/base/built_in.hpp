@@ -41,6 +41,7 @@ inline constexpr std::array built_ins{
     BuiltIn{.label = "__cancel_timers", .release = "1.2"},
     BuiltIn{.label = "__tokens_1.2@2", .release = "1.3"},
     BuiltIn{.label = "__failed_timers", .release = "1.3"},
+    BuiltIn{.label = "__upgrade_format", .release = "1.3"},
 };
 
 /// Requires: the label has a row.

@@ -52,23 +52,35 @@ Result<std::unique_ptr<log::Log>> open_log(const Surroundings& surroundings, con
                                              .creates = creates});
 }
 
+state::buffer::Limits buffer_limits(const Surroundings& surroundings, const Options& options) {
+  state::buffer::Limits limits{options.write_buffer_bytes,
+                               options.state_bytes_max == 0 ? options.map_size : options.state_bytes_max,
+                               options.disk_reserve_bytes};
+  if (options.write_buffer_bytes != Options::automatic) return limits;
+  // A buffer delays checkpoints, so it stays in proportion to the limits that were chosen for restarts, the file and the log.
+  constexpr std::uint64_t bytes_max = std::uint64_t{8} << 30;
+  limits.bytes = std::min<std::uint64_t>({4 * std::min<std::uint64_t>(options.checkpoint_log_bytes, bytes_max / 4),
+                                          options.checkpoint_growth_bytes / 2, options.log_bytes_max / 8});
+  if (!surroundings.buffer.spare_memory) limits.bytes = 0;
+  limits.automatic = surroundings.buffer;
+  return limits;
+}
+
 Result<std::unique_ptr<state::Store>> open_store(const Surroundings& surroundings, const Options& options,
                                                  const state::Directory& directory, const Commands& commands) {
   // Damage changes the results of commands too, and those must not be accepted.
   const std::uint64_t verify_bytes_max = options.accept_changed_replay ? ~std::uint64_t{0} : options.verify_bytes_max;
-  auto store = state::Store::open(
-      {.directory = directory.path(),
-       .map_size = options.map_size,
-       .readers_max = options.readers_max,
-       .feed_bytes_max = options.feed_bytes_max,
-       .verify_bytes_max = verify_bytes_max,
-       .log_sink = options.log_sink,
-       .files = &surroundings.files,
-       .durability = options.durability,
-       .buffer = {options.write_buffer_bytes, options.state_bytes_max == 0 ? options.map_size : options.state_bytes_max,
-                  options.disk_reserve_bytes},
-       .auto_migrate = options.auto_migrate},
-      commands);
+  auto store = state::Store::open({.directory = directory.path(),
+                                   .map_size = options.map_size,
+                                   .readers_max = options.readers_max,
+                                   .feed_bytes_max = options.feed_bytes_max,
+                                   .verify_bytes_max = verify_bytes_max,
+                                   .log_sink = options.log_sink,
+                                   .files = &surroundings.files,
+                                   .durability = options.durability,
+                                   .buffer = buffer_limits(surroundings, options),
+                                   .auto_migrate = options.auto_migrate},
+                                  commands);
   if (!store && store.error() == Errc::damaged && options.accept_changed_replay)  // the next start must verify it too
     static_cast<void>(files::write_file_durably(surroundings.files, state::damage_marker(directory.path()), ""));
   return store;

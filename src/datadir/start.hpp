@@ -10,6 +10,7 @@
 #include "flotilla/command.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
+#include "state/buffer/limits.hpp"
 
 namespace flotilla::datadir {
 
@@ -26,6 +27,7 @@ struct Surroundings {
   files::FileSystem* archive = nullptr;          ///< see journal::Journal::Start
   std::uint64_t wall_clock = UINT64_MAX;         ///< microseconds since the epoch; only a member that will run needs it
   std::uint64_t deferred_rows_min = UINT64_MAX;  ///< see check_program()
+  state::buffer::Automatic buffer = {};
 };
 
 /// Opens Options::data_dir and begins a new run of its member. If the directory holds no member yet, it creates one.

@@ -158,7 +158,8 @@ Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& co
                                    .boot = datadir::this_boot(),
                                    .archive = &files::posix_file_system(),
                                    .wall_clock = wall_clock(),
-                                   .deferred_rows_min = deferred_rows_min},
+                                   .deferred_rows_min = deferred_rows_min,
+                                   .buffer = {db::spare_memory_bytes}},
                                   options, commands);
     });
   };

@@ -14,6 +14,7 @@
 #include "base/command_label.hpp"
 #include "base/declarations.hpp"
 #include "base/log_sink.hpp"
+#include "state/apply/format_upgrade.hpp"
 #include "state/apply/state_machine.hpp"
 #include "state/apply/timer_admin.hpp"
 #include "state/checkpoints/last_checkpoint.hpp"
@@ -186,7 +187,7 @@ Store::~Store() = default;
 // --- Opening and closing
 
 Result<std::unique_ptr<Store>> Store::open(const StoreOptions& options, Commands commands) {
-  auto opened = open_database(options, with_timer_commands(std::move(commands)));
+  auto opened = open_database(options, with_format_command(with_timer_commands(std::move(commands))));
   if (!opened) return fail(with_advice(opened.error(), options.directory));
   return opened;
 }

@@ -79,7 +79,16 @@ Result<void> set_time_back(files::FileSystem& files, const std::filesystem::path
     if (code == 0) code = rows.put(key, encode(*request));
     return code != 0 ? code : rows.put(expiry_key(request->expires, request->index), key.substr(request_prefix.size()));
   };
-  Applied& applied = loaded->applied;
+  // The index would have to change with each of these rows. So they become rows by id, which need none.
+  const auto move_named = [&](const Rows& rows, const std::string& key, const std::string& value) {
+    auto request = decode_request(value);
+    if (!request) return lmdb::wrong_row;
+    const int code = rows.remove(key);
+    if (code != 0 || request->expires <= loaded->applied.time) return code;
+    return move_request(rows, request_key(std::string_view(key).substr(named_key(0, {}).size())), value);
+  };
+  const auto remove = [](const Rows& rows, const std::string& key, const std::string&) { return rows.remove(key); };
+  Applied applied = loaded->applied;
   applied.time = earlier(applied.time);
   const auto move_applied = [&](const Rows& rows) {
     const AppliedRow row{applied.index, applied.term, applied.time, applied.configuration_index, applied.digest};
@@ -88,6 +97,9 @@ Result<void> set_time_back(files::FileSystem& files, const std::filesystem::path
 
   const auto begun = rewrite_rows(*env, timer_prefix, move_timer)
                          .and_then([&] { return rewrite_rows(*env, request_prefix, move_request); })
+                         .and_then([&] { return rewrite_rows(*env, named_prefix, move_named); })
+                         .and_then([&] { return rewrite_rows(*env, request_log_prefix, remove); })
+                         .and_then([&] { return rewrite_rows(*env, request_chunk_prefix, remove); })
                          .and_then([&] { return change_rows(*env, "set the time back", move_applied); })
                          .and_then([&] { return checkpoint.begin(env, applied); });
   if (!begun) return fail(begun.error());

@@ -40,7 +40,8 @@ Result<void> Machine::start(const Commands& commands) {
                                       .prepare_ahead = false,
                                       .trace_files = options_.on_crash ? &files::posix_file_system() : nullptr,
                                       .boot = boot_,
-                                      .wall_clock = wall_clock()},
+                                      .wall_clock = wall_clock(),
+                                      .buffer = {[] { return std::uint64_t{1} << 30; }, 1024}},
                                      database, commands);
   if (trace_at_crash_) {
     opened = fail(Errc::stopped, "a command has crashed the process during its start");

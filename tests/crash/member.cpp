@@ -60,9 +60,11 @@ Result<void> CrashMember::start() {
   Recorder::mark(MarkKind::starting);
   flotilla::Options options = start_options(options_);
   options.write_buffer_bytes = flotilla::test::random_buffer_bytes(truth_.last() + options_.segment_bytes);
-  auto opened = member::Member::open(
-      {.files = flotilla::files::posix_file_system(), .random = 7, .prepare_ahead = options_.prepare_ahead}, options,
-      commands());
+  auto opened = member::Member::open({.files = flotilla::files::posix_file_system(),
+                                      .random = 7,
+                                      .prepare_ahead = options_.prepare_ahead,
+                                      .buffer = {[] { return std::uint64_t{1} << 30; }, 1024}},
+                                     options, commands());
   if (!opened) return fail(opened.error());
   member_ = std::move(*opened);
   Recorder::mark(MarkKind::started, started().identity().incarnation, started().log().recovered().blocks);

@@ -94,6 +94,12 @@ TEST_CASE("a compaction and a close keep what is buffered, and the status shows 
   options.checkpoint_interval = std::chrono::hours(1);
   options.write_buffer_bytes = 64;
   CHECK(DB::open(options, with_echo()).error() == Errc::invalid_argument);
+  for (const char* const off : {"0", "off"}) {
+    REQUIRE(set_option(options, "write_buffer_bytes", "automatic"));
+    CHECK(options.write_buffer_bytes == Options().write_buffer_bytes);
+    REQUIRE(set_option(options, "write_buffer_bytes", off));
+    CHECK(options.write_buffer_bytes == 0);
+  }
   REQUIRE(set_option(options, "write_buffer_bytes", "1000000"));
   DB db = DB::open(options, with_echo()).value();
   REQUIRE(db.call(echo, 0));

@@ -50,6 +50,7 @@ for word in "$@"; do
     older=build/upgrade/$commit/build/quick/src/cli/flotilla
     [[ $("$older" --version) != 'flotilla 1.1.'* ]] || upgrade_schema "build/upgrade/$commit" schema_upgrade.py || { echo "upgrade: FAILED"; exit 1; }
     [[ $("$older" --version) != 'flotilla 1.2.'* ]] || upgrade_schema "build/upgrade/$commit" derived_upgrade.py || { echo "upgrade: FAILED"; exit 1; }
+    [[ $("$older" --version) != 'flotilla 1.2.'* ]] || upgrade_schema "build/upgrade/$commit" format_upgrade.py || { echo "upgrade: FAILED"; exit 1; }
     [[ $("$older" --version) != 'flotilla 1.2.'* ]] || upgrade_answers "build/upgrade/$commit" || { echo "upgrade: FAILED"; exit 1; }
   fi
   programs+=("$older")

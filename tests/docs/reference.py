@@ -131,7 +131,8 @@ def default_of(kind: str, value: str) -> str:
 def options() -> Iterator[str]:
     group_of = {name: group for group, names in OPTION_GROUPS.items() for name in names.split()}
     rows = {}
-    for text, fields in documented(body_of("options.hpp", "struct Options"), r"(\S+) (\w+)(?: = )?(.+);"):
+    body = re.sub(r"(?m)(?:^ *///.*\n)+ *static .*\n", "", body_of("options.hpp", "struct Options"))
+    for text, fields in documented(body, r"(\S+) (\w+)(?: = )?(.+);"):
         names = [field[2] for field in fields]
         for name in names:
             if name not in group_of:

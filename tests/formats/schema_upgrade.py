@@ -72,11 +72,15 @@ class Case(unittest.TestCase):
 
     def cluster(self, *releases):
         ports = free_ports(len(releases))
-        for release, port in zip(releases, ports):
+        # A database that the new release has created alone has a format that the old one cannot open.
+        founders = releases if old in releases else (old, *releases[1:])
+        for release, port in zip(founders, ports):
             self.add(release('first'), '--cluster', ','.join(f'127.0.0.1:{one}' for one in ports), port=port)
         for member in self.members:
             member.wait()
             settle(member)
+        if founders != releases:
+            restart(self.members[0], new('first'))
         lead(self.members[0])
         self.members[0].run('call', 'fill', ROWS)
         self.members[0].run('migrate')

@@ -10,7 +10,8 @@
 
 namespace flotilla::test {
 
-/// The rows of tables have their checksums, so these stand for all data. Each member removes expired requests at its own pace.
+/// The rows of tables have their checksums, so these stand for all data. Each member removes expired requests at its own pace,
+/// and their index depends on its batches.
 inline std::map<std::string, std::string> own_rows(const state::Store& store) {
   std::map<std::string, std::string> rows;
   state::buffer::MergedPairs pairs;
@@ -19,7 +20,9 @@ inline std::map<std::string, std::string> own_rows(const state::Store& store) {
       .each("", [&](std::string_view key, std::string_view value) {
         std::uint64_t expires =
             state::id_of_key(key.substr(0, state::expiry_prefix.size() + 8), state::expiry_prefix).value_or(UINT64_MAX);
-        if (key.starts_with(state::request_prefix))
+        if (key.starts_with(state::request_log_prefix) || key.starts_with(state::request_chunk_prefix)) return true;
+        if (key == state::request_index_key) value = {};
+        if (key.starts_with(state::request_prefix) || key.starts_with(state::named_prefix))
           expires = state::decode_request(value).value_or(state::Request()).expires;
         if (expires > store.applied_time()) rows.emplace(key, value);
         return true;

@@ -1,5 +1,6 @@
 // An index equals its rows through every edit, and no step takes away what a command, a timer or a reader relies on.
 #include "model/life.hpp"
+#include "model/stored_format.hpp"
 #include "state/rows/rows.hpp"
 #include "state/schema/schema_access.hpp"
 #include "state/txn/database.hpp"
@@ -43,11 +44,6 @@ Commands shop(const auto& table) {
   });
 }
 
-std::uint32_t format_of(const ReadTxn& txn) {
-  detail::ReadTxnState& state = detail::ReadTxnState::of(txn);
-  return state::decode_format(state.get(state.database().environment().reserved(), state::format_key).value()).value();
-}
-
 TEST_CASE("a lossy layout leaves a unique index with the keys of the converted rows") {
   Life db(shop(items(by_price())));
   REQUIRE_OK(db.call(0, fill, 200));
@@ -85,6 +81,7 @@ TEST_CASE("the step of a layout repairs an index that the start took for sound, 
   for (const auto& [edit, writes] : {std::pair(absolute, false), {positive, false}, {absolute, true}}) {
     unseen = exact;
     Life db(shop(items(by_price(unseen_price))));
+    use_format_of_1_2(db);
     REQUIRE_OK(db.call(0, fill, 200));
     REQUIRE_OK(db.open(shop(items(layout_with([](Item item) { return item; }), by_price(unseen_price)))));
     unseen = edit;

@@ -2,6 +2,7 @@
 #include "base/declarations.hpp"
 #include "flotilla/model/recorded.hpp"
 #include "model/life.hpp"
+#include "model/stored_format.hpp"
 #include "state/rows/rows.hpp"
 #include "state/txn/database.hpp"
 #include "state/txn/table_access.hpp"
@@ -73,11 +74,7 @@ struct Library : Life {
     begin_step(0, {}, 10);
     REQUIRE(run_until([&] { return status(0).steps.at(0).rows_done > 0; }));
   }
-  std::uint32_t format() {
-    detail::ReadTxnState& state = detail::ReadTxnState::of(txn());
-    return state::decode_format(state.get(state.database().environment().reserved(), state::format_key).value())
-        .value();
-  }
+  std::uint32_t format() { return format_of(txn()); }
 };
 
 struct Team {
@@ -198,6 +195,7 @@ TEST_CASE("a cascade that is interrupted fails its command, even if that goes on
 
 TEST_CASE("rules are added to a filled table and dropped again, and only they raise the format") {
   Library db(library(books_with()), 3);
+  use_format_of_1_2(db);
   db.upgrade(library(books));
   REQUIRE_OK(db.call(0, put, 150, {9, 0}));
   CHECK(db.format() == 6);
@@ -394,6 +392,7 @@ TEST_CASE_FIXTURE(Library, "a target gets new keys only if its references are re
 }
 
 TEST_CASE_FIXTURE(Library, "tables are dropped with their rules") {
+  use_format_of_1_2(*this);
   CHECK_SAYS(open(Commands().add(shelves, model::dropped("books"))), "instead of the name");
   SUBCASE("both") {
     upgrade(Commands().add(model::dropped(shelves), model::dropped(books)));

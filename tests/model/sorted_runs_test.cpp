@@ -6,6 +6,7 @@
 #include "base/random.hpp"
 #include "model/life.hpp"
 #include "model/shop.hpp"
+#include "model/stored_format.hpp"
 #include "state/migration/throttle.hpp"
 #include "state/rows/rows.hpp"
 #include "state/runs/chunk.hpp"
@@ -56,11 +57,6 @@ std::vector<state::runs::Run> runs_of(const ReadTxn& txn) {
   state::runs::Manifest manifest;
   if (const auto bytes = chunks_of(txn).get(state::runs::manifest_key)) REQUIRE(decode_value(*bytes, manifest));
   return manifest.runs;
-}
-
-std::uint32_t format_of(const ReadTxn& txn) {
-  detail::ReadTxnState& state = detail::ReadTxnState::of(txn);
-  return state::decode_format(state.get(state.database().environment().reserved(), state::format_key).value()).value();
 }
 
 TEST_CASE("a log-structured index reads as an ordinary one, also inside commands that write, clear or fail") {
@@ -134,6 +130,7 @@ struct Building : Life {
   static constexpr Command<void()> wipe{"wipe"};
 
   explicit Building(const Options& options = {}) : Life(shop::program<bare, shop::UserV1>(), 1, options) {
+    use_format_of_1_2(*this);
     REQUIRE_OK(call(0, shop::fill, 0, 300));
     upgrade(shop::program_1().add(wipe, [](WriteTxn& txn) { shop::users_1(txn).clear(); }));
     begin_step(0);

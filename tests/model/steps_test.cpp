@@ -3,6 +3,7 @@
 #include <map>
 
 #include "model/shop.hpp"
+#include "model/stored_format.hpp"
 #include "state/migration/steps.hpp"
 #include "state/migration/throttle.hpp"
 #include "state/rows/rows.hpp"
@@ -27,16 +28,13 @@ struct Alone : testing::Cluster {
     return &lines;
   }
   ReadTxn txn() const { return read(0).value(); }
-  std::uint32_t format() const {
-    const ReadTxn now = txn();
-    detail::ReadTxnState& state = detail::ReadTxnState::of(now);
-    return state::decode_format(state.get(state.database().environment().reserved(), state::format_key).value())
-        .value();
-  }
+  std::uint32_t format() const { return format_of(txn()); }
 };
 
-TEST_CASE("a database keeps format 5 and all its bytes until it migrates") {
+TEST_CASE("a database of format 5 keeps it and all its bytes until it migrates") {
   Alone old_one(20), new_one(20, program_2());
+  CHECK(new_one.format() == 8);
+  use_format_of_1_2(new_one);
   const auto pairs_of = [](const ReadTxn& txn) {
     std::vector<std::pair<Bytes, Bytes>> pairs;
     for (const auto [key, value] : txn.table("users").all()) pairs.emplace_back(key, value);

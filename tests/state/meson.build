@@ -1,4 +1,4 @@
-state_tests = executable('test_state', 'values/payload_test.cpp', 'rows/requests_test.cpp', 'txn/txn_test.cpp', 'rows/sessions_test.cpp', 'store_test.cpp', 'apply/batch_test.cpp', 'apply/digest_test.cpp',
+state_tests = executable('test_state', 'values/payload_test.cpp', 'rows/requests_test.cpp', 'rows/request_index_test.cpp', 'apply/format_upgrade_test.cpp', 'txn/txn_test.cpp', 'rows/sessions_test.cpp', 'store_test.cpp', 'apply/batch_test.cpp', 'apply/digest_test.cpp',
   'checkpoints/checkpoint_test.cpp', 'txn/ended_test.cpp', 'txn/environment_test.cpp', 'apply/observed_commands_test.cpp', 'copies/snapshot_test.cpp', 'checkpoints/crash_test.cpp',
   'rows/timers_test.cpp', 'lmdb/tree_search_test.cpp', 'checkpoints/install_test.cpp', 'store_format_test.cpp',
   dependencies: [state_dep, files_testing_dep, test_dep])
@@ -8,7 +8,7 @@ test('state', beside, args: [state_tests, sanitized ? '1' : '3'],
 test('views', executable('test_views', 'txn/read_ahead_test.cpp', 'txn/views_test.cpp', 'lmdb/writes_test.cpp', dependencies: [state_dep, test_dep]), suite: ['unit', 'asan'], timeout: 120)
 test('shapes', executable('test_shapes', 'lmdb/lopsided_test.cpp', 'lmdb/model_test.cpp',
   dependencies: [state_dep, test_dep]), suite: ['unit', 'main'], timeout: 120)
-test('buffer', executable('test_buffer', 'buffer/gaps_test.cpp', 'buffer/twin_test.cpp', 'buffer/write_buffer_test.cpp',
+test('buffer', executable('test_buffer', 'buffer/gaps_test.cpp', 'buffer/policy_test.cpp', 'buffer/twin_test.cpp', 'buffer/write_buffer_test.cpp',
   'lmdb/cold_pages_test.cpp', link_args: '-Wl,--wrap=madvise',
   dependencies: [state_dep, test_dep]), suite: ['unit', 'threads', 'asan'], timeout: 120)
 test('content', executable('test_content', 'copies/content_test.cpp', dependencies: [state_dep, test_dep]), suite: ['unit', 'main'])

@@ -101,7 +101,7 @@ TEST_CASE("a database with another format, or made by another program, is refuse
     REQUIRE_FALSE(opened);
     return opened.error();
   };
-  CHECK(refused("__flotilla", "format", std::string("\10\0\0\0", 4)) == Errc::version_unsupported);
+  CHECK(refused("__flotilla", "format", std::string("\11\0\0\0", 4)) == Errc::version_unsupported);
   CHECK(refused("__flotilla", "applied", "short") == Errc::damaged);
   CHECK(refused("__flotilla", "configuration", "short") == Errc::damaged);
   CHECK(refused("__flotilla", "session/12345678", "short") == Errc::damaged);

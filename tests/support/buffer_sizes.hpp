@@ -6,12 +6,14 @@
 #include <cstdint>
 
 #include "base/random.hpp"
+#include "flotilla/options.hpp"
 
 namespace flotilla::test {
 
 /// None, one that most batches fill, or one that only checkpoints flush.
 inline std::size_t random_buffer_bytes(std::uint64_t seed) {
-  constexpr std::array<std::size_t, 6> sizes{0, 0, 4 << 10, 16 << 10, 100'000, 1 << 20};
+  constexpr std::array<std::size_t, 8> sizes{
+      0, Options::automatic, Options::automatic, Options::automatic, 4 << 10, 16 << 10, 100'000, 1 << 20};
   return sizes.at(Random(seed).below(sizes.size()));
 }
 

@@ -93,7 +93,7 @@ TEST_CASE("settle finds a command that reads the clock of its member") {
 TEST_CASE("answers survive edited builds and clocks") {
   int successes = 0;
   int decisions = 0;
-  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
     CAPTURE(seed);
     Cluster cluster(adding(1), {.seed = seed, .edits = {adding(2), reading_the_clock()}, .allow_differences = true});
     successes += call_during_faults(cluster);

@@ -41,7 +41,7 @@ void Settings::add_to(CLI::App& subcommand) {
   };
   flag("--priority", "priority", "N", "leadership returns to the voter with the highest. Default: 0");
   flag("--write-buffer", "write_buffer_bytes", "SIZE",
-       "memory that collects scattered writes, such as 64MiB; 0 means none");
+       "memory that collects scattered writes: automatic, off, or a size. Default: automatic");
   flag("--journal", "journal_dir", "ARCHIVE",
        "write a journal to this directory, for `restore --time` and consumers; see docs/journal.md");
   flag("--map-size", "map_size", "SIZE", "the largest size of the data, such as 500GiB; the same on all members");

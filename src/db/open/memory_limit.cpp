@@ -1,5 +1,7 @@
 #include "db/open/memory_limit.hpp"
 
+#include <sys/resource.h>
+
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
@@ -88,15 +90,39 @@ MemoryLimit cgroup_memory_limit() {
   return limit;
 }
 
+/// Returns the number that follows `label` in a file of the kernel, or 0.
+std::uint64_t number_after(std::string_view label, const std::filesystem::path& file) {
+  std::ifstream words(file);
+  std::uint64_t number = 0;
+  for (std::string word; number == 0 && words >> word;) {
+    if (word == label) words >> number;
+  }
+  return number;
+}
+
 }  // namespace
 
 std::uint64_t available_memory_bytes() {
-  std::ifstream words("/proc/meminfo");
-  std::uint64_t kibibytes = 0;
-  for (std::string word; words >> word;) {
-    if (word == "MemAvailable:") words >> kibibytes;
+  return std::min(number_after("MemAvailable:", "/proc/meminfo") << 10, cgroup_memory_limit().bytes);
+}
+
+std::uint64_t spare_memory_bytes() {
+  std::uint64_t spare = number_after("MemAvailable:", "/proc/meminfo") << 10;
+  const auto lower = [&spare](std::uint64_t limit, std::uint64_t used) {
+    spare = std::min(spare, limit - std::min(limit, used));
+  };
+  // The page cache does not count as used, because the kernel reclaims it. The two versions of cgroups have different labels.
+  if (const MemoryLimit limit = cgroup_memory_limit(); !limit.file.empty()) {
+    std::uint64_t used = 0;
+    for (const char* const label : {"anon", "shmem", "total_rss"})
+      used += number_after(label, limit.file.parent_path() / "memory.stat");
+    lower(limit.bytes, used);
   }
-  return std::min(kibibytes << 10, cgroup_memory_limit().bytes);
+  for (const auto& [resource, label] : {std::pair(RLIMIT_AS, "VmSize:"), std::pair(RLIMIT_DATA, "VmData:")}) {
+    if (rlimit limit{}; ::getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY)
+      lower(limit.rlim_cur, number_after(label, "/proc/self/status") << 10);
+  }
+  return spare;
 }
 
 void warn_of_memory_limit(const Options& options) {
@@ -110,7 +136,8 @@ void warn_of_memory_limit(const Options& options) {
   if (!options.listen.empty()) count("client_memory_bytes_max", options.client_memory_bytes_max);
   if (!options.journal_dir.empty()) count("journal_memory_bytes_max", options.journal_memory_bytes_max);
   count("pending_bytes_max", options.pending_bytes_max);
-  count("write_buffer_bytes", options.write_buffer_bytes * 5 / 2);  // one buffer fills while another is flushed
+  if (options.write_buffer_bytes != Options::automatic)
+    count("write_buffer_bytes", options.write_buffer_bytes * 5 / 2);  // one buffer fills while another is flushed
   count("log_cache_bytes", options.log_cache_bytes);
   count("feed_bytes_max", options.feed_bytes_max);
   const MemoryLimit limit = cgroup_memory_limit();

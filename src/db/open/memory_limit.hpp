@@ -12,6 +12,9 @@ namespace flotilla::db {
 /// not known.
 std::uint64_t available_memory_bytes();
 
+/// Returns how much more memory this process may allocate, within that limit and its own resource limits; 0 if that is not known.
+std::uint64_t spare_memory_bytes();
+
 /// Logs a warning if the options allow more memory than the cgroup of this process, or one of its ancestors.
 /// Requires: check_options() has accepted them.
 void warn_of_memory_limit(const Options& options);

@@ -217,8 +217,9 @@ Result<void> limit_numbers(Options& options) {
   if (options.query_threads == 0 || options.query_threads > service_threads_limit)
     return outside("query_threads", std::to_string(options.query_threads),
                    fmt::format("1 to {}", service_threads_limit));
-  if (const std::size_t bytes = options.write_buffer_bytes; bytes != 0 && (bytes < 4096 || bytes > 8ull << 30))
-    return outside("write_buffer_bytes", std::to_string(bytes), "0, or 4 KiB to 8 GiB");
+  if (const std::size_t bytes = options.write_buffer_bytes;
+      bytes != 0 && bytes != Options::automatic && (bytes < 4096 || bytes > 8ull << 30))
+    return outside("write_buffer_bytes", std::to_string(bytes), "automatic, 0, or 4 KiB to 8 GiB");
   if (options.connections_max == 0) return outside("connections_max", "0", "at least 1");
   if (options.unclassified_max == 0) return outside("unclassified_max", "0", "at least 1");
   if (options.connections_per_address_max == 0) return outside("connections_per_address_max", "0", "at least 1");

@@ -74,6 +74,18 @@ Result<void> set_field(Options& options, const OptionText& given) {
   return parsed;
 }
 
+Result<void> set_write_buffer(Options& options, const OptionText& given) {
+  const std::string_view text = detail::trimmed(given.text);
+  const bool is_automatic = text == "automatic" || text == "auto";
+  if (is_automatic || text == "off") {
+    options.write_buffer_bytes = is_automatic ? Options::automatic : 0;
+    return {};
+  }
+  const auto parsed = set_field<&Options::write_buffer_bytes>(options, given);
+  return parsed ? parsed
+                : fail(Errc::invalid_argument, "automatic, off, or " + parsed.error().message(), parsed.error());
+}
+
 /// A test checks that each field of Options is here, except the functions.
 constexpr std::pair<std::string_view, Result<void> (*)(Options&, const OptionText&)> option_fields[] = {
     {"data_dir", set_field<&Options::data_dir>},
@@ -126,7 +138,7 @@ constexpr std::pair<std::string_view, Result<void> (*)(Options&, const OptionTex
     {"connections_per_address_max", set_field<&Options::connections_per_address_max>},
     {"service_threads", set_field<&Options::service_threads>},
     {"query_threads", set_field<&Options::query_threads>},
-    {"write_buffer_bytes", set_field<&Options::write_buffer_bytes>},
+    {"write_buffer_bytes", set_write_buffer},
     {"skip_entries", set_field<&Options::skip_entries>},
     {"cluster_id", set_field<&Options::cluster_id>},
     {"priority", set_field<&Options::priority>},

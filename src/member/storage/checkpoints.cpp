@@ -37,7 +37,7 @@ Checkpoints::Checkpoints(Loop& loop, Executor& apply, Executor& writer, state::S
   // Makes a checkpoint due soon if the start has replayed entries. If each run ended before its first checkpoint, every
   // start would have to replay more.
   if (store.applied_index() > index())
-    log_bytes_ = std::max(options_.checkpoint_log_bytes, 2 * options_.write_buffer_bytes);
+    log_bytes_ = std::max<std::uint64_t>(options_.checkpoint_log_bytes, 2 * store.buffer_usage().layer_bytes);
 }
 
 Checkpoints::~Checkpoints() {
@@ -63,36 +63,37 @@ bool Checkpoints::is_buffer_ahead() const {
   const state::buffer::Usage usage = store_.buffer_usage();
   const double first = first_load_;
   if (first == no_flush) return usage.has_sealed && usage.load >= 1;
-  const double progress = (usage.flush_progress + std::min(1.0, 2 * store_.checkpoint_progress())) / 2;
+  const double synced = flushes_alone_ ? usage.flush_progress : std::min(1.0, 2 * store_.checkpoint_progress());
+  const double progress = (usage.flush_progress + synced) / 2;
   return usage.load >= first + (1 - first) * (0.4 + 0.6 * progress);
 }
 
-/// A write buffer saves the work of replacing a page again and again for small changes.
-void Checkpoints::judge_writes(std::uint64_t replaced_bytes, std::uint64_t log_bytes) {
-  constexpr double busy_bytes_per_second = 32 << 20;
-  unjudged_.replaced_bytes += replaced_bytes;
-  unjudged_.log_bytes += log_bytes;
-  const std::chrono::duration<double> time = loop_.now() - unjudged_.since;
-  if (time < std::chrono::seconds(2)) return;
-  const Writes writes = std::exchange(unjudged_, {loop_.now()});
-  const bool is_busy = static_cast<double>(writes.replaced_bytes) >= busy_bytes_per_second * time.count();
-  if (is_busy && writes.replaced_bytes >= 8 * writes.log_bytes) advises_until_ = loop_.now() + std::chrono::minutes(5);
+/// Once commands pause, only readers would notice the buffer.
+bool Checkpoints::wants_empty_buffer(const state::buffer::Usage& buffer) const {
+  constexpr Duration pause_min = std::chrono::milliseconds(100);
+  return buffer.is_automatic && buffer.bytes > 0 && (buffer.is_retiring || loop_.now() - busy_at_ >= pause_min);
+}
+
+/// A flush needs no checkpoint unless it replaces so many pages that one is due. A page may be replaced for one small row.
+bool Checkpoints::may_flush_alone(const state::buffer::Usage& buffer) const {
+  constexpr std::uint64_t amplification = 32;
+  return store_.grown_bytes() + amplification * buffer.bytes < growth_bytes_;
 }
 
 bool Checkpoints::due() const {
   // The data of a fenced store may be wrong. Without a new checkpoint of it, the previous program can still return to
   // the last checkpoint and apply the log correctly.
   if (store_.fenced()) return false;
-  if (running_ || loop_.now() < not_before_) return false;
+  if (running_ || flushes_alone_ || loop_.now() < not_before_) return false;
   if (store_.applied_index() <= index()) return hastened_;
   // The last checkpoint of a damaged store may still be sound, so age alone does not replace it.
   const bool is_old = (shortage_ || loop_.now() - last_at_ >= options_.checkpoint_interval) && !store_.damage();
   // The log of a small database stays small, too. But each early flush would waste a part of the write buffer.
   const state::buffer::Usage buffer = store_.buffer_usage();
   const bool is_log_long = (log_bytes_ >= growth_bytes_ || log_bytes_ >= options_.checkpoint_log_bytes) &&
-                           (buffer.bytes == 0 || log_bytes_ >= 2 * options_.write_buffer_bytes);
+                           (buffer.bytes == 0 || log_bytes_ >= 2 * buffer.layer_bytes);
   return hastened_ || is_log_long || !waiting_.empty() || is_old || store_.grown_bytes() >= growth_bytes_ ||
-         buffer.has_sealed || store_.has_unsaved_failure();
+         buffer.has_sealed || store_.has_unsaved_failure() || (wants_empty_buffer(buffer) && !may_flush_alone(buffer));
 }
 
 void Checkpoints::tick() {
@@ -104,7 +105,11 @@ void Checkpoints::tick() {
            fail(Errc::damaged,
                 fmt::format("no checkpoint was taken, because the database is damaged. See {}", damage_page)));
   }
+  if (const Index applied = store_.applied_index(); std::exchange(seen_index_, applied) != applied)
+    busy_at_ = loop_.now();
   if (due()) return begin();
+  const bool may_flush = !running_ && !flushes_alone_ && !store_.fenced() && loop_.now() >= not_before_;
+  if (may_flush && wants_empty_buffer(store_.buffer_usage())) flush_alone();
   if (!running_ && store_.applied_index() <= index()) answer(waiting_.size(), {});
 }
 
@@ -112,7 +117,6 @@ void Checkpoints::report(Status& status) const {
   FLOTILLA_ASSERT_ON(loop_);
   status.checkpoint_index = index();
   status.buffered_bytes = store_.buffer_usage().bytes;
-  status.write_buffer_would_help = options_.write_buffer_bytes == 0 && loop_.now() < advises_until_;
   // Without another attempt, nothing would show that the shortage has ended.
   const bool tries_again = shortage_ && !store_.fenced() && !store_.damage() && store_.applied_index() > index();
   status.cannot_checkpoint = tries_again ? shortage_ : std::nullopt;
@@ -162,13 +166,31 @@ void Checkpoints::flush(const std::shared_ptr<Running>& running) {
   });
 }
 
+// After a failure, the layer stays sealed. That makes a checkpoint due, which tries again and handles the error.
+void Checkpoints::flush_alone() {
+  flushes_alone_ = true;
+  apply_.post([this, ending = ending_] {
+    if (*ending) return;
+    store_.seal_buffer();
+    first_load_ = std::min(1.0, store_.buffer_usage().load);
+    writer_.post([this, ending, &store = store_, &loop = loop_] {
+      if (*ending) return;
+      static_cast<void>(store.flush());
+      loop.post([this, ending] {
+        if (*ending) return;
+        first_load_ = no_flush;
+        flushes_alone_ = false;
+      });
+    });
+  });
+}
+
 void Checkpoints::begun(const std::shared_ptr<Running>& running,
                         Result<std::shared_ptr<state::NewCheckpoint>> checkpoint) {
   if (checkpoint) running->checkpoint = std::move(*checkpoint);
   loop_.post([this, running, ending = ending_, result = std::move(checkpoint).map([](auto&&) {})] {
     if (*ending) return;
     if (!result) return finished(running, fail(result.error()), growth_bytes_);
-    judge_writes(running->checkpoint->replaced_bytes(), running->log_bytes);
     if (!events_.sync_log) return finish(running);
     // A closed member may keep this function, so it must not own the checkpoint, which keeps the database open.
     events_.sync_log([this, ending] {

@@ -6,7 +6,8 @@
 // may take longer for a checkpoint than apply takes to replace as many pages again. Apply then has to wait for it, or
 // the file would grow without a limit.
 //
-// With a write buffer, each checkpoint begins with a flush, and apply waits if it fills the next layer too early.
+// With a write buffer, each checkpoint begins with a flush, and apply waits if it fills the next layer too early. An automatic
+// buffer is also flushed when commands pause, and when it is no longer wanted.
 #pragma once
 
 #include <atomic>
@@ -77,7 +78,9 @@ class Checkpoints {
   void flush(const std::shared_ptr<Running>& running);
   void begun(const std::shared_ptr<Running>& running, Result<std::shared_ptr<state::NewCheckpoint>> checkpoint);
   bool is_buffer_ahead() const;
-  void judge_writes(std::uint64_t replaced_bytes, std::uint64_t log_bytes);
+  bool wants_empty_buffer(const state::buffer::Usage& buffer) const;
+  bool may_flush_alone(const state::buffer::Usage& buffer) const;
+  void flush_alone();
   void finish(const std::shared_ptr<Running>& running);
   void answer(std::size_t count, const Result<void>& result);
   void finished(const std::shared_ptr<Running>& running, const Result<Index>& result, std::uint64_t growth);
@@ -97,13 +100,9 @@ class Checkpoints {
   std::atomic<double> first_load_ = no_flush;
   std::atomic<std::uint64_t> flushed_bytes_ = 0;
   static constexpr double no_flush = -1;
-  struct Writes {
-    Duration since;
-    std::uint64_t replaced_bytes = 0;
-    std::uint64_t log_bytes = 0;
-  };
-  Writes unjudged_{loop_.now()};
-  Duration advises_until_{};  ///< see Status::write_buffer_would_help
+  std::atomic<bool> flushes_alone_ = false;  ///< a flush runs that no checkpoint follows
+  Index seen_index_;                         ///< the applied index at the last tick
+  Duration busy_at_{};                       ///< when that had last changed
   Duration last_at_;
   Duration not_before_{};
   RareLine failures_;

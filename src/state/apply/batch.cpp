@@ -21,6 +21,7 @@
 #include "flotilla/model/errors.hpp"
 #include "flotilla/selection.hpp"
 #include "raft/configuration.hpp"
+#include "state/apply/format_upgrade.hpp"
 #include "state/copies/content.hpp"
 #include "state/lmdb/space.hpp"
 #include "state/lmdb/writes.hpp"
@@ -143,6 +144,11 @@ Result<BatchStep> Batch::run(std::span<const raft::Entry> entries) {
                           : has_record  ? redo_call(entry, parts_.records[entry.index - before_.next()])
                                         : run_entry(entry);
     if (!progress || *progress != BatchStep::done) return progress;
+    const bool is_call = entry.type == raft::EntryType::command && !parts_.redoes;
+    if (is_call && effect_.code == 0 && parts_.command.name == upgrade_format_command &&
+        is_format_command(parts_.commands.find(upgrade_format_command, entry.version()))) {
+      if (auto upgraded = upgrade_format(entry); !upgraded) return fail(upgraded.error());
+    }
     ran(entry);
     parts_.replay_check.ran(entry, effect_);
     if (!parts_.replay_check.agrees({entry.index, applied_.digest})) return fail(Error(Errc::diverged));
@@ -191,20 +197,38 @@ Result<BatchStep> Batch::run_entry(const raft::Entry& entry) {
 Result<void> Batch::apply_configuration(const raft::Entry& entry) {
   auto configuration = raft::decode_configuration(entry.payload.view());
   if (!configuration) return fail(Errc::stopped, fmt::format("configuration {} is malformed", entry.index.value));
+  const Nodes before = parts_.sessions.nodes();
   parts_.sessions.end_removed(applied_.configuration, *configuration);
   applied_.configuration = std::move(*configuration);
   applied_.configuration_index = entry.index;
   configuration_changed_ = true;
   record(EffectOp::Kind::configuration, {}, entry.payload.view());
-  return {};
+  return follow_members(entry, before);
 }
 
 Result<void> Batch::apply_session(const raft::Entry& entry) {
   const auto payload = decode_session(entry.payload.view());
   if (!payload) return fail(Errc::stopped, fmt::format("session entry {} is malformed", entry.index.value));
+  const Nodes before = parts_.sessions.nodes();
   answer({payload->session, 0}, entry, parts_.sessions.open(*payload));
   record(EffectOp::Kind::session, {}, entry.payload.view());
-  return {};
+  return follow_members(entry, before);
+}
+
+Result<void> Batch::follow_members(const raft::Entry& entry, const Nodes& before) {
+  bool upgrades = false;
+  if (const int code = follow_new_database(rows(), before, applied_.configuration, parts_.sessions, upgrades);
+      code != 0)
+    return fail(lmdb::error_of(code, "record whether the database is new"));
+  return upgrades ? upgrade_format(entry) : Result<void>();
+}
+
+Result<void> Batch::upgrade_format(const raft::Entry& entry) {
+  // Both kinds of entries have the random number of a session.
+  const std::string_view payload = entry.payload.view();
+  const int code =
+      parts_.requests.create_index(rows(), {.seed = XXH3_64bits_withSeed(payload.data(), payload.size(), entry.time)});
+  return code == 0 ? Result<void>() : fail(lmdb::error_of(code, "upgrade the format"));
 }
 
 /// The members act on a decision as soon as it is committed. The row is for those that start later, or get a snapshot.
@@ -264,7 +288,10 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
       int code = parts_.requests.prolong(rows(), payload.request, time_of(entry));
       if (code != 0) return fail(lmdb::error_of(code, "remember a request for longer"));
       std::string caveat;
-      code = (*before)->result ? find_caveat(rows(), state_.catalog().schema.get(), payload.request.id, caveat) : 0;
+      if (Index first_entry; (*before)->result) {
+        code = parts_.requests.entry_of(rows(), payload.request.id, time_of(entry), first_entry);
+        if (code == 0) code = find_caveat(rows(), state_.catalog().schema.get(), first_entry, caveat);
+      }
       if (code != 0) return fail(lmdb::error_of(code, "read a request"));
       finish(entry, std::move(**before));
       add_caveat(outcomes_.back(), caveat);
@@ -276,6 +303,8 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
   }
   if (!*refusal && has_crashed_members(payload))
     return execute(*command, entry, crashing_input_error(payload.name, entry.index));
+  if (!*refusal && payload.name == upgrade_format_command && is_format_command(command))
+    return execute(*command, entry, refuse_format_upgrade(applied_.configuration, parts_.sessions));
   return too_early ? finish(entry, {fail(**refusal)}) : execute(*command, entry, *refusal);
 }
 
@@ -540,7 +569,7 @@ Result<void> Batch::write_rows() {
         (applied_.index - before_) * Requests::removed_per_entry + sweeps_ * Requests::removed_per_sweep;
     const bool may_forget = applied_.time >= parts_.requests.next_expiry();
     code = parts_.requests.end_batch(rows, applied_.time, count);
-    if (code == 0 && may_forget) code = remove_caveats(rows, count);
+    if (code == 0 && may_forget) code = remove_caveats(rows, parts_.requests, applied_.time, count);
   }
   if (code == 0) {
     code = rows.put(applied_key, encode(AppliedRow{applied_.index, applied_.term, applied_.time,
@@ -584,7 +613,7 @@ Result<BatchStep> Batch::commit() {
 }
 
 Result<void> Batch::abort() {
-  parts_.requests = {};
+  parts_.requests.aborted();
   int code = txn_->restart();
   if (code != 0) return fail(lmdb::error_of(code, "begin a write transaction"));
   const bool whole = parts_.sessions.roll_back(rows(), code);

@@ -121,6 +121,8 @@ class Batch {
   Result<BatchStep> run_entry(const raft::Entry& entry);
   Result<void> apply_configuration(const raft::Entry& entry);
   Result<void> apply_session(const raft::Entry& entry);
+  Result<void> follow_members(const raft::Entry& entry, const Nodes& before);
+  Result<void> upgrade_format(const raft::Entry& entry);
   void apply_decision(const raft::Entry& entry);
   bool has_crashed_members(const CommandPayload& call) const;
   void ran(const raft::Entry& entry);

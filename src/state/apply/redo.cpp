@@ -103,7 +103,7 @@ Result<void> Batch::redo(const raft::Entry& entry, const EffectOp& op) {
     case EffectOp::Kind::request: {
       const auto request = decode_request(op.value);
       if (!request || op.key.empty() || op.key.size() > request_id_bytes_max) break;
-      return row_written(parts_.requests.put(rows(), op.key, *request));
+      return row_written(parts_.requests.put(rows(), op.key, *request, time_of(entry)));
     }
     case EffectOp::Kind::version: {
       const CommandLabel label = parse_label(op.key);

@@ -1,5 +1,6 @@
 #include "state/apply/state_machine.hpp"
 
+#include <algorithm>
 #include <new>
 #include <utility>
 
@@ -125,7 +126,7 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
   effects_.limit(sink_ != nullptr ? SIZE_MAX : RedoLog::batch_bytes_max);
   auto progress = BatchStep::again;
   for (int runs = 0; progress == BatchStep::again && runs < runs_max; ++runs) {
-    auto txn = database.begin_batch();
+    auto txn = database.begin_batch(std::max(applied_.time, entries.front().time));
     if (!txn) return fail(txn.error());
     Batch batch(std::move(*txn),
                 {database,
@@ -205,6 +206,7 @@ void StateMachine::committed(Environment& env, Batch& batch) {
   const bool voting_changed = batch.applied().decided != applied_.decided ||
                               batch.applied().configuration_index != applied_.configuration_index;
   sessions_.committed();
+  requests_.committed(batch.applied().time);
   monitor_->committed();
   constexpr std::uint64_t minute = 60'000'000;
   if (nodes_changed || batch.changed_tables() || batch.applied().time / minute != applied_.time / minute)

@@ -9,6 +9,14 @@
 
 namespace flotilla::state::buffer {
 
+// An operator who has not asked for a buffer needs no warning that it is unused.
+BufferedTxn::BufferedTxn(WriteBuffer& buffer, DirectTxn& direct)
+    : buffer_(buffer),
+      direct_(direct),
+      bypass_(buffer.backing().log_sink, buffer.limits().automatic ? LogLevel::debug : LogLevel::warning) {
+  if (const auto& automatic = buffer.limits().automatic) policy_.emplace(automatic->unit_bytes);
+}
+
 BufferedTxn::~BufferedTxn() {
   if (reader_ != nullptr) mdb_txn_abort(reader_);
 }
@@ -19,9 +27,26 @@ bool BufferedTxn::lacks_layer(const View& view) {
   return view.empty();
 }
 
-int BufferedTxn::begin() {
+/// Lets the policy decide. A buffer that is no longer wanted still takes batches until it is nearly empty.
+bool BufferedTxn::is_off(std::uint64_t time) {
+  constexpr std::uint64_t second = 1'000'000;
+  if (!policy_) return false;
+  if (policy_->begin_batch(time)) {
+    bool is_wanted = policy_->decide(buffer_.take_merged_steps());
+    if (is_wanted && (mode_ != Mode::on || time - resized_at_ >= second)) {
+      resized_at_ = time;
+      is_wanted = buffer_.resize();
+      if (!is_wanted) policy_->wait_for_room();
+    }
+    if (is_wanted || mode_ == Mode::on) mode_ = is_wanted ? Mode::on : Mode::retiring;
+  }
+  if (mode_ == Mode::retiring && buffer_.retire()) mode_ = Mode::off;
+  return mode_ == Mode::off;
+}
+
+int BufferedTxn::begin(std::uint64_t time) {
   View& view = pairs_.view();
-  const bool is_bypassed = bypass_.bypasses_next_batch();
+  const bool is_bypassed = is_off(time) || bypass_.bypasses_next_batch();
   if (const int code = is_bypassed ? 0 : buffer_.prepare(view); code != 0) return code;
   if (is_bypassed || lacks_layer(view) || !begin_reading()) {
     const int code = buffer_.drain();
@@ -206,6 +231,7 @@ int BufferedTxn::remove_pairs(MDB_dbi dbi, TableKind kind, std::string_view key,
 }
 
 int BufferedTxn::write(MDB_dbi dbi, TableKind kind, const PairWrite& write, WriteObserver* observer) {
+  if (policy_) policy_->wrote(dbi, write.key, write.value.value_or("").size());
   if (is_buffered()) {
     const bool is_one = kind == TableKind::plain || write.value;
     const int code = is_one ? write_pair(dbi, kind, write, observer) : remove_pairs(dbi, kind, write.key, observer);

@@ -15,6 +15,7 @@
 
 #include "state/buffer/bypass.hpp"
 #include "state/buffer/merged_pairs.hpp"
+#include "state/buffer/policy.hpp"
 #include "state/buffer/put_queue.hpp"
 #include "state/buffer/write_buffer.hpp"
 #include "state/pairs/direct_txn.hpp"
@@ -24,13 +25,13 @@ namespace flotilla::state::buffer {
 /// Thread: apply.
 class BufferedTxn final : public BatchTxn {
  public:
-  BufferedTxn(WriteBuffer& buffer, DirectTxn& direct) noexcept : buffer_(buffer), direct_(direct) {}
+  BufferedTxn(WriteBuffer& buffer, DirectTxn& direct);
   BufferedTxn(const BufferedTxn&) = delete;
   BufferedTxn& operator=(const BufferedTxn&) = delete;
   ~BufferedTxn() override;
 
-  /// end() must follow, also after an error.
-  [[nodiscard]] int begin();
+  /// `time` is the log time of the batch. end() must follow, also after an error.
+  [[nodiscard]] int begin(std::uint64_t time);
 
   int get(MDB_dbi dbi, std::string_view key, std::string_view& value) override;
   int count(MDB_dbi dbi, std::uint64_t& pairs) override;
@@ -57,6 +58,7 @@ class BufferedTxn final : public BatchTxn {
   };
   /// The functions below return this code if they have changed nothing, and the batch must fall back to LMDB.
   static constexpr int no_room = -2000;
+  bool is_off(std::uint64_t time);
   bool lacks_layer(const View& view);
   bool begin_reading() noexcept;
   bool make_room(std::size_t writes, std::size_t bytes) noexcept;
@@ -81,7 +83,10 @@ class BufferedTxn final : public BatchTxn {
   MDB_txn* reader_ = nullptr;  ///< is reset between two batches
   std::size_t reader_id_ = 0;  ///< of the transaction that pairs_ has read last
   MergedPairs pairs_;
-  Bypass bypass_{buffer_.backing().log_sink};
+  Bypass bypass_;
+  std::optional<Policy> policy_;  ///< of an automatic buffer
+  enum class Mode : std::uint8_t { off, on, retiring } mode_ = Mode::off;
+  std::uint64_t resized_at_ = 0;
   // These describe the running batch:
   Layer* layer_ = nullptr;  ///< nullptr while the batch runs in direct_
   std::vector<Written> written_;

@@ -17,7 +17,7 @@ class Bypass {
  public:
   enum class Reason : std::uint8_t { space, readers, large_commands };
 
-  explicit Bypass(const LogSink& log_sink) noexcept : log_sink_(log_sink) {}
+  Bypass(const LogSink& log_sink, LogLevel level) noexcept : log_sink_(log_sink), level_(level) {}
 
   /// Counts a batch, and returns whether it must bypass the buffer.
   bool bypasses_next_batch() {
@@ -41,7 +41,7 @@ class Bypass {
     const std::uint64_t count = ++occasions_.at(position);
     if (!std::has_single_bit(count) || std::countr_zero(count) % 3 != 0) return;  // logs occasions 1, 8, 64, and so on
     log_line(
-        log_sink_, LogLevel::warning,
+        log_sink_, level_,
         "the write buffer is bypassed for a while, because {} (occasion {}). This only costs speed; see docs/tuning.md",
         reasons.at(position), count);
   }
@@ -50,6 +50,7 @@ class Bypass {
   static constexpr unsigned pause_max = 255;
 
   const LogSink& log_sink_;
+  const LogLevel level_;
   unsigned pause_ = 0;  ///< how many more batches bypass the buffer
   unsigned next_pause_ = 0;
   std::array<std::uint64_t, 3> occasions_{};

@@ -73,6 +73,13 @@ bool FlushRoom::reserve(std::uint64_t bytes) {
   return true;
 }
 
+bool FlushRoom::is_affordable(std::uint64_t bytes, std::uint64_t spare_bytes) const {
+  const std::uint64_t used = lmdb::used_bytes(env_);
+  const std::uint64_t reserved = std::max(used, end_) - used;
+  const std::uint64_t needed = limits_.disk_reserve_bytes + 2 * (bytes + bytes / 8) + spare_bytes;
+  return used + bytes <= limits_.file_bytes_max && files_.free_bytes(directory_).value_or(0) + reserved >= needed;
+}
+
 void FlushRoom::release() {
   if (std::exchange(may_hold_blocks_, false)) free_blocks_beyond_end(env_);
   end_ = 0;

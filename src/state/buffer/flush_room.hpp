@@ -30,6 +30,8 @@ class FlushRoom {
 
   /// Tries to reserve `bytes` beyond the last page in use, and returns whether they are reserved now.
   [[nodiscard]] bool reserve(std::uint64_t bytes);
+  /// Whether reserve() would succeed, and leave `spare_bytes` more of the disk than it has to.
+  bool is_affordable(std::uint64_t bytes, std::uint64_t spare_bytes) const;
   /// Frees the reserved blocks. Requires: this thread has no write transaction.
   void release();
 

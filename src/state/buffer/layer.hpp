@@ -61,6 +61,7 @@ class Layer {
   }
   /// Returns the version that a reader of this commit sees, or nullptr if no commit up to it has written the key.
   const Version* version_of(const Node& node, Commit commit) const noexcept;
+  std::size_t bytes() const noexcept { return bytes_; }
   const Arena& arena() const noexcept { return arena_; }
   const KeyOrder& order(MDB_dbi dbi) const noexcept { return orders_[dbi]; }
 

@@ -1,5 +1,6 @@
 #include "state/buffer/merged_pairs.hpp"
 
+#include <algorithm>
 #include <array>
 #include <new>
 #include <utility>
@@ -23,7 +24,17 @@ constexpr auto last_duplicate = [] {
 class MergedCursor final : public PairCursor {
  public:
   MergedCursor(const View& view, MDB_dbi dbi, TableKind kind, std::unique_ptr<PairCursor> stored) noexcept
-      : newest_(view.newest()), dbi_(dbi), kind_(kind), stored_(std::move(stored)), changes_(view, dbi) {}
+      : newest_(view.newest()),
+        merged_steps_(view.merged_steps),
+        dbi_(dbi),
+        kind_(kind),
+        stored_(std::move(stored)),
+        changes_(view, dbi) {}
+  MergedCursor(const MergedCursor&) = delete;
+  MergedCursor& operator=(const MergedCursor&) = delete;
+  ~MergedCursor() override {
+    if (steps_ >= reported_steps_min) report_steps();
+  }
 
   int move(MDB_cursor_op op, KeyValue& pair) override {
     const int code = dispatch(op, pair);
@@ -32,9 +43,21 @@ class MergedCursor final : public PairCursor {
   }
 
   int read_many(MDB_cursor_op op, std::span<const KeyValue>& pairs) override {
+    const bool forward = op == MDB_NEXT;
     std::size_t count = 0;
     int code = 0;
-    while (count < read_pairs_.size() && (code = step(op == MDB_NEXT)) == 0) read_pairs_[count++] = pair_;
+    if (order_ < 0 && stored_code_ == 0 && forward == changes_.is_forward()) {
+      if (read_stored_run(op, pairs)) return 0;
+      if (stored_code_ != 0) {  // LMDB's cursor has made its step already
+        if (code = find_visible_pair({}); code != 0) return code;
+        read_pairs_[count++] = pair_;
+      }
+    }
+    while (count < read_pairs_.size() && (code = step(forward)) == 0) {
+      read_pairs_[count++] = pair_;
+      if (order_ < 0 && (ahead_.empty() || is_before_changes(ahead_.front()))) break;
+    }
+    if (steps_ += count; steps_ >= reported_steps_max) report_steps();
     pairs = {read_pairs_.data(), count};
     return count > 0 ? 0 : code;
   }
@@ -54,6 +77,41 @@ class MergedCursor final : public PairCursor {
   };
   static constexpr unsigned steps_per_skip = 8;  ///< a skip costs about as much as this many steps
   static constexpr unsigned range_keys_min = 3 * steps_per_skip;
+
+  // All readers share the counter, so short scans leave it alone.
+  static constexpr std::uint64_t reported_steps_min = 8;
+  static constexpr std::uint64_t reported_steps_max = 4096;
+
+  void report_steps() noexcept {
+    if (merged_steps_ != nullptr) merged_steps_->fetch_add(steps_, std::memory_order_relaxed);
+    steps_ = 0;
+  }
+
+  bool is_before_changes(const KeyValue& stored) const noexcept {
+    if (changes_.node() == nullptr) return true;
+    const int order = compare(sort_key_of(kind_, stored), changes_.node()->sort_key());
+    return changes_.is_forward() ? order < 0 : order > 0;
+  }
+
+  bool fill_ahead(MDB_cursor_op op) {
+    if (ahead_.empty()) stored_code_ = stored_->read_many(op, ahead_);
+    if (stored_code_ != 0) ahead_ = {};
+    return stored_code_ == 0;
+  }
+
+  /// Takes the next pairs of LMDB that come before the buffer's next key, without comparing each of them. Returns false if
+  /// there are none. Requires: the current pair is one that only LMDB has.
+  bool read_stored_run(MDB_cursor_op op, std::span<const KeyValue>& pairs) {
+    reads_runs_ = true;
+    if (!fill_ahead(op)) return false;
+    const auto is_before = [this](const KeyValue& stored) { return is_before_changes(stored); };
+    const auto end = is_before(ahead_.back()) ? ahead_.end() : std::ranges::partition_point(ahead_, is_before);
+    if (end == ahead_.begin()) return false;
+    pairs = {ahead_.begin(), end};
+    ahead_ = ahead_.subspan(pairs.size());
+    pair_ = stored_pair_ = pairs.back();
+    return true;
+  }
 
   int dispatch(MDB_cursor_op op, const KeyValue& wanted) {
     switch (op) {
@@ -76,6 +134,8 @@ class MergedCursor final : public PairCursor {
   }
 
   bool move_stored(MDB_cursor_op op, const KeyValue& wanted = {}) {
+    reads_runs_ = false;
+    ahead_ = {};
     stored_pair_ = wanted;
     stored_code_ = stored_->move(op, stored_pair_);
     return stored_code_ == 0;
@@ -105,14 +165,21 @@ class MergedCursor final : public PairCursor {
 
   /// Requires: the stored cursor is at its first pair that is not before `sort_key`.
   void reverse_from(const SortKey& sort_key) {
+    if (reads_runs_ && stored_code_ == 0) seek_stored(sort_key);
     if (!has_failed()) move_stored(stored_code_ == 0 ? MDB_PREV : MDB_LAST);
     changes_.seek(&sort_key, false);
   }
 
   void step_sources() {
     if (order_ >= 0 && changes_.node() != nullptr) changes_.step();
-    if (order_ <= 0 && stored_code_ == 0)
-      stored_code_ = stored_->move(changes_.is_forward() ? MDB_NEXT : MDB_PREV, stored_pair_);
+    if (order_ > 0 || stored_code_ != 0) return;
+    const MDB_cursor_op op = changes_.is_forward() ? MDB_NEXT : MDB_PREV;
+    if (!reads_runs_) {
+      stored_code_ = stored_->move(op, stored_pair_);
+    } else if (fill_ahead(op)) {
+      stored_pair_ = ahead_.front();
+      ahead_ = ahead_.subspan(1);
+    }
   }
 
   /// Advances to the next sort key that has a visible pair. Unless `only_key` is empty, it stops at any other key.
@@ -163,11 +230,15 @@ class MergedCursor final : public PairCursor {
   }
 
   const View::Part& newest_;
+  std::atomic<std::uint64_t>* const merged_steps_;
+  std::uint64_t steps_ = 0;  ///< that are not yet in merged_steps_
   const MDB_dbi dbi_;
   const TableKind kind_;
   const std::unique_ptr<PairCursor> stored_;
   int stored_code_ = MDB_NOTFOUND;  ///< of its last move
   KeyValue stored_pair_;
+  std::span<const KeyValue> ahead_;  ///< the pairs after that one which LMDB's cursor has passed already
+  bool reads_runs_ = false;          ///< LMDB's cursor may be beyond those too, so it cannot make single steps
   ViewCursor changes_;
   /// Which source is at the current sort key: LMDB if negative, the buffer if positive, and both if 0.
   int order_ = 0;

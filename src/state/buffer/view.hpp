@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -22,6 +23,8 @@ struct View {
 
   std::array<Part, 2> parts;
   std::uint64_t generation = 0;  ///< changes with the layers
+  /// Cursors add how often they had to merge a layer with LMDB; nullptr if that is of no interest.
+  std::atomic<std::uint64_t>* merged_steps = nullptr;
 
   bool empty() const noexcept { return !parts[active].layer && !parts[sealed].layer; }
   /// Requires: the view is not empty.

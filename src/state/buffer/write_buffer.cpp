@@ -14,13 +14,20 @@ bool is_pending(const View::Part& part) noexcept {
   return part.layer && !part.layer->is_stored();
 }
 
+std::uint64_t pending_bytes(const View::Part& part) noexcept {
+  if (!is_pending(part)) return 0;
+  return static_cast<std::uint64_t>(part.layer->committed_load() * static_cast<double>(part.layer->bytes()));
+}
+
 }  // namespace
 
 WriteBuffer::WriteBuffer(Backing backing, const Limits& limits)
     : backing_(std::move(backing)),
+      limits_(limits),
       layer_bytes_(limits.bytes),
       room_(backing_.env, backing_.files, backing_.directory, limits) {
   made_.reserve(layers_max);
+  if (limits.automatic) layers_.merged_steps = &merged_steps_;
 }
 
 WriteBuffer::~WriteBuffer() {
@@ -48,12 +55,13 @@ void WriteBuffer::refresh(View& view) const {
 Usage WriteBuffer::usage() const {
   const std::lock_guard lock(layers_mutex_);
   const auto& [active, sealed] = layers_.parts;
-  double pending = 0;
-  for (const View::Part& part : layers_.parts) pending += is_pending(part) ? part.layer->committed_load() : 0;
-  return {.bytes = static_cast<std::uint64_t>(pending * static_cast<double>(layer_bytes_)),
+  return {.bytes = pending_bytes(active) + pending_bytes(sealed),
           .load = active.layer ? active.layer->committed_load() : 0,
           .has_sealed = sealed.layer != nullptr,
-          .flush_progress = progress_};
+          .flush_progress = progress_,
+          .layer_bytes = active.layer ? active.layer->bytes() : 0,
+          .is_automatic = limits_.automatic.has_value(),
+          .is_retiring = is_retiring_};
 }
 
 int WriteBuffer::flush() {
@@ -84,9 +92,41 @@ int WriteBuffer::store() {
 
 int WriteBuffer::drain() {
   const std::lock_guard lock(flush_mutex_);
+  if (View view; refresh(view), view.empty()) return 0;  // readers keep their views
   if (const int code = store(); code != 0) return code;
   change_layers([](auto& active, const auto&) { active = nullptr; });
   return 0;
+}
+
+bool WriteBuffer::resize() {
+  const std::uint64_t unit = limits_.automatic.value().unit_bytes;
+  const std::uint64_t contents = usage().bytes > 0 ? contents_bytes_.load() : backing_.contents_bytes();
+  // Two layers and a flush take about a sixth of the spare memory, and a small container gets no buffer.
+  const std::uint64_t memory = limits_.automatic->spare_memory() + usage().bytes;
+  const std::uint64_t affordable = (memory - std::min(memory, 64 * unit)) / 16;
+  // A flush saves work if it has several changes for each page.
+  std::uint64_t bytes = std::min({std::max(contents / 4, 64 * unit), affordable, std::uint64_t{limits_.bytes}});
+  const std::lock_guard lock(room_mutex_);
+  for (; bytes >= 4 * unit; bytes /= 2) {
+    const LayerSize full{.sort_keys = bytes / 100, .growing = bytes / 100, .bytes = bytes};
+    // Backups, snapshots and the log must find the space that they would have without a buffer.
+    if (!room_.is_affordable(flush_bytes_max(std::array{full, full}, contents, backing_.page_bytes),
+                             2 * contents + 1024 * unit))
+      continue;
+    layer_bytes_ = bytes;
+    is_retiring_ = false;
+    return true;
+  }
+  return false;
+}
+
+// Commands go on during each flush, but their layer is a quarter of the one before. So the flushes get shorter.
+bool WriteBuffer::retire() {
+  const Usage now = usage();
+  const std::size_t small_bytes = std::max<std::size_t>(limits_.automatic.value().unit_bytes / 2, 4096);
+  layer_bytes_ = std::max<std::size_t>(now.bytes / 4, small_bytes);
+  is_retiring_ = now.has_sealed || now.bytes > small_bytes;
+  return !is_retiring_;
 }
 
 void WriteBuffer::seal() {

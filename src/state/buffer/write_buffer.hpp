@@ -42,6 +42,7 @@ class WriteBuffer {
   WriteBuffer(Backing backing, const Limits& limits);
   ~WriteBuffer();
   const Backing& backing() const noexcept { return backing_; }
+  const Limits& limits() const noexcept { return limits_; }
 
   // ---- any thread
 
@@ -70,6 +71,15 @@ class WriteBuffer {
   /// Flushes and drops all layers, so that LMDB may be written directly.
   [[nodiscard]] int drain();
 
+  // ---- the apply thread, for an automatic buffer
+
+  /// Sizes the next layers by the data, the memory and the disk. Returns false if there is no room for a useful one.
+  [[nodiscard]] bool resize();
+  /// Asks for flushes in the background. Returns true once so little is left that drain() holds up no command.
+  [[nodiscard]] bool retire();
+  /// Returns View::merged_steps since the last call.
+  std::uint64_t take_merged_steps() noexcept { return merged_steps_.exchange(0, std::memory_order_relaxed); }
+
  private:
   int store();
   std::shared_ptr<Layer> make_layer();
@@ -77,7 +87,8 @@ class WriteBuffer {
   void change_layers(Change change);
 
   const Backing backing_;
-  const std::size_t layer_bytes_;
+  const Limits limits_;
+  std::size_t layer_bytes_;  // of the next layer; only for the apply thread
   // A thread that needs several locks takes them in this order.
   std::mutex flush_mutex_;
   std::mutex room_mutex_;
@@ -87,6 +98,8 @@ class WriteBuffer {
   std::vector<std::weak_ptr<Layer>> made_;         // all layers that may still exist; only for the apply thread
   std::atomic<std::uint64_t> contents_bytes_ = 0;  ///< of LMDB, while there is a layer
   std::atomic<double> progress_ = 1;
+  std::atomic<bool> is_retiring_ = false;
+  alignas(stripe_alignment) std::atomic<std::uint64_t> merged_steps_ = 0;
   alignas(stripe_alignment) std::atomic<std::uint64_t> generation_ = 1;  ///< of layers_
 };
 

@@ -41,6 +41,8 @@ bool is_sound_row(std::string_view key, std::string_view value) {
   if (key.starts_with(node_prefix)) return id_of_key(key, node_prefix) && decode_node(value);
   if (key.starts_with(table_prefix)) return decode_table(value).has_value();
   if (key.starts_with(request_prefix)) return decode_request(value).has_value();
+  if (key.starts_with(named_prefix)) return key.size() > named_key(0, {}).size() && decode_request(value);
+  if (key == request_index_key) return RequestIndex::Head::decode(value).has_value();
   if (key.starts_with(expiry_prefix)) {
     return key.size() == expiry_key(0, Index{}).size() && !value.empty() && value.size() <= request_id_bytes_max;
   }
@@ -362,8 +364,8 @@ void Walk::take_row(std::uint64_t number, const StoredRow& row, const Place& in)
   }
   if (!row.is_intact()) content_.damaged_tables = {reserved_table};
   // There may be many of these rows, and nothing here needs them.
-  if (key.starts_with(session_prefix) || key.starts_with(request_prefix) || key.starts_with(expiry_prefix) ||
-      key.starts_with(caveat_prefix) || key.starts_with(timer_prefix) || key.starts_with(failed_timer_prefix))
+  if (key.starts_with(session_prefix) || is_request_row(key) || key.starts_with(timer_prefix) ||
+      key.starts_with(failed_timer_prefix))
     return;
   rows_.emplace(key, row.value());
 }

@@ -3,7 +3,6 @@
 #include <optional>
 
 #include "base/codec.hpp"
-#include "state/rows/requests.hpp"
 #include "state/values/stored_schema.hpp"
 
 namespace flotilla::state {
@@ -21,14 +20,6 @@ std::optional<Caveat> decode_caveat(std::string_view value) {
   return in.done() && has_id ? std::optional(caveat) : std::nullopt;
 }
 
-/// Finds the key that a caveat of this request would have. MDB_NOTFOUND if the request is forgotten.
-int caveat_key_of(const Rows& rows, std::string_view request_id, std::string& key) {
-  std::string_view value;
-  const int code = rows.get(request_key(request_id), value);
-  if (code == 0) key = caveat_key(decode_request(value).value_or(Request()).index);
-  return code;
-}
-
 }  // namespace
 
 bool is_sound_caveat(std::string_view key, std::string_view value) {
@@ -41,32 +32,33 @@ int store_caveat(const Rows& rows, Index index, std::string_view request_id, std
   return rows.put(caveat_key(index), value);
 }
 
-int find_caveat(const Rows& rows, const StoredSchema* schema, std::string_view request_id, std::string& text) {
-  std::string key;
-  StoredRow row;
-  int code = caveat_key_of(rows, request_id, key);
-  if (code == 0 && schema != nullptr) {
+int find_caveat(const Rows& rows, const StoredSchema* schema, Index index, std::string& text) {
+  if (schema != nullptr) {
     const Truncations& logged = schema->findings().truncations;
-    const auto at = logged.find(id_of_key(key, caveat_prefix).value_or(0));
+    const auto at = logged.find(index.value);
     if (at != logged.end()) return text = at->second.text, 0;
   }
-  if (code == 0) code = rows.get_stored(key, row);
+  const std::string key = caveat_key(index);
+  StoredRow row;
+  const int code = rows.get_stored(key, row);
   if (code != 0) return code == MDB_NOTFOUND ? 0 : code;
   const auto caveat = row.is_intact() ? decode_caveat(row.value()) : std::nullopt;
   text = caveat ? caveat->text : "a number was cut off, and this member's record of its row is damaged";
   return 0;
 }
 
-int remove_caveats(const Rows& rows, std::size_t count) {
+int remove_caveats(const Rows& rows, Requests& requests, std::uint64_t time, std::size_t count) {
   for (; count > 0; --count) {
-    std::string oldest, request_id, wanted;
+    std::string oldest, request_id;
     int code = rows.each_stored(caveat_prefix, caveat_prefix, [&](const StoredRow& row) {
       const auto caveat = row.is_intact() ? decode_caveat(row.value()) : std::nullopt;
       if (caveat) oldest = row.key, request_id = caveat->request_id;
       return !caveat;
     });
     if (code != 0 || oldest.empty()) return code;
-    code = caveat_key_of(rows, request_id, wanted);
+    Index entry;
+    code = requests.entry_of(rows, request_id, time, entry);
+    const std::string wanted = caveat_key(entry);
     if ((code != 0 && code != MDB_NOTFOUND) || wanted == oldest) return code;
     if (code = rows.remove(oldest); code != 0) return code;
   }

@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "flotilla/types.hpp"
+#include "state/rows/requests.hpp"
 #include "state/rows/rows.hpp"
 
 namespace flotilla::state {
@@ -23,10 +24,9 @@ bool is_sound_caveat(std::string_view key, std::string_view value);
 
 /// `index` is that of the entry that ran the request.
 int store_caveat(const Rows& rows, Index index, std::string_view request_id, std::string_view text);
-/// Leaves `text` as it is if the request has no caveat. Requires: the row of the request is intact.
-/// `schema` may be nullptr.
-int find_caveat(const Rows& rows, const StoredSchema* schema, std::string_view request_id, std::string& text);
+/// Leaves `text` as it is if the request has no caveat. `schema` may be nullptr.
+int find_caveat(const Rows& rows, const StoredSchema* schema, Index index, std::string& text);
 /// Removes at most `count` of the oldest caveats, as far as their requests are forgotten.
-int remove_caveats(const Rows& rows, std::size_t count);
+int remove_caveats(const Rows& rows, Requests& requests, std::uint64_t time, std::size_t count);
 
 }  // namespace flotilla::state

@@ -20,6 +20,19 @@ std::uint64_t hash_of(const CommandPayload& command) {
   return XXH3_64bits(command.content.data(), command.content.size());
 }
 
+/// A row whose key was damaged keeps its place, so a search for the right key ends beside it. Returns LMDB's code.
+int find_damaged_neighbor(const Rows& rows, std::string_view key, StoredRow& row) {
+  int code = rows.get_previous(key, row);
+  if (code == 0 ? !row.is_intact() : code != MDB_NOTFOUND) return code;
+  bool is_damaged = false;
+  code = rows.each_stored({}, key, [&](const StoredRow& next) {
+    row = next;
+    is_damaged = !next.is_intact();
+    return false;
+  });
+  return code != 0 || is_damaged ? code : MDB_NOTFOUND;
+}
+
 }  // namespace
 
 std::string encode(const Request& request) {
@@ -46,12 +59,58 @@ std::optional<Request> decode_request(std::string_view bytes) {
   return request;
 }
 
+int Requests::load(const Rows& rows) {
+  if (is_loaded_) return 0;
+  std::string_view bytes;
+  int code = rows.get(request_index_key, bytes);
+  if (code != 0 && code != MDB_NOTFOUND) return code;
+  const auto head = code == 0 ? RequestIndex::Head::decode(bytes) : std::nullopt;
+  if (code == 0 && !head) return lmdb::wrong_row;
+  if (!head) index_.reset();
+  if (head && !index_) index_.emplace(*head);
+  has_rows_by_id_ = !head;
+  code = rows.each_stored(request_prefix, request_prefix, [this](const StoredRow&) {
+    has_rows_by_id_ = true;
+    return false;
+  });
+  is_loaded_ = code == 0;
+  return code;
+}
+
+int Requests::create_index(const Rows& rows, const RequestIndex::Head& head) {
+  int code = load(rows);
+  if (code != 0 || index_) return code;
+  is_loaded_ = false;
+  code = rows.put(format_key, encode_format(request_index_format_version));
+  return code != 0 ? code : rows.put(request_index_key, head.encode());
+}
+
+int Requests::locate(const Rows& rows, std::string_view id, std::uint64_t time, StoredRow& row) {
+  int code = load(rows);
+  candidates_.clear();
+  if (code == 0 && index_) code = index_->find(rows, id, time, candidates_);
+  if (code != 0) return code;
+  std::sort(candidates_.rbegin(), candidates_.rend());  // each retry may have left an entry, and the newest has the row
+  for (const std::uint64_t expires : candidates_) {
+    code = rows.get_stored(key_ = named_key(expires, id), row);
+    if (code == MDB_NOTFOUND) code = find_damaged_neighbor(rows, key_, row);
+    if (code != MDB_NOTFOUND) return code;
+  }
+  return has_rows_by_id_ ? rows.get_stored(key_ = request_key(id), row) : MDB_NOTFOUND;
+}
+
+int Requests::entry_of(const Rows& rows, std::string_view id, std::uint64_t time, Index& entry) {
+  StoredRow row;
+  const int code = locate(rows, id, time, row);
+  if (code == 0) entry = decode_request(row.value()).value_or(Request()).index;
+  return code;
+}
+
 Result<std::optional<Result<Bytes>>> Requests::find(const Rows& rows, const CommandPayload& command,
                                                     std::uint64_t time) {
   FLOTILLA_ASSERT(!command.request.id.empty());
-  const std::string key = request_key(command.request.id);
   StoredRow row;
-  const int code = rows.get_stored(key, row);
+  const int code = locate(rows, command.request.id, time, row);
   if (code != 0 && code != MDB_NOTFOUND) return fail(lmdb::error_of(code, "read a request"));
   if (code == 0 && !row.is_intact()) {
     found_damage_ = true;
@@ -87,38 +146,52 @@ int Requests::store(const Rows& rows, const CommandPayload& command, Index index
   const std::uint64_t expires =
       std::max(command.request.memory < never - time ? time + command.request.memory : never, command.request.until);
   const Request request{expires, index, hash_of(command), StoredResult::of(0, result, replicated_text)};
-  return put(rows, command.request.id, request);
+  return insert(rows, command.request.id, request);
 }
 
-int Requests::put(const Rows& rows, std::string_view id, const Request& request) {
+int Requests::remove_by_id(const Rows& rows, std::string_view id) {
   std::string_view bytes;
   const std::string key = request_key(id);
   int code = rows.get(key, bytes);
-  if (code == 0) {
-    const auto expired = decode_request(bytes);
-    FLOTILLA_ASSERT(expired.has_value());
-    code = write_expiries(rows);  // the old one may be among them
-    if (code == 0) code = rows.remove(expiry_key(expired->expires, expired->index));
-  }
-  if (code != 0 && code != MDB_NOTFOUND) return code;
+  if (code != 0) return code == MDB_NOTFOUND ? 0 : code;
+  const auto expired = decode_request(bytes);
+  FLOTILLA_ASSERT(expired.has_value());
+  code = write_expiries(rows);  // the old one may be among them
+  if (code == 0) code = rows.remove(expiry_key(expired->expires, expired->index));
+  return code != 0 ? code : rows.remove(key);
+}
+
+int Requests::insert(const Rows& rows, std::string_view id, const Request& request) {
+  int code = load(rows);
+  if (code == 0 && has_rows_by_id_) code = remove_by_id(rows, id);
+  if (code != 0) return code;
   const std::string row = encode(request);
-  code = rows.put(key, row);
-  unwritten_expiries_.emplace_back(expiry_key(request.expires, request.index), id);
   next_expiry_ = std::min(next_expiry_, request.expires);
   if (effects_ != nullptr) effects_->add(EffectOp::Kind::request, id, row);
-  return code;
+  if (!index_) {
+    unwritten_expiries_.emplace_back(expiry_key(request.expires, request.index), id);
+    return rows.put(request_key(id), row);
+  }
+  code = index_->add(rows, id, request.expires);
+  return code != 0 ? code : rows.put(named_key(request.expires, id), row);
+}
+
+int Requests::put(const Rows& rows, std::string_view id, const Request& request, std::uint64_t time) {
+  StoredRow row;
+  int code = locate(rows, id, time, row);
+  if (code == 0 && key_.starts_with(named_prefix)) code = rows.remove(key_);
+  return code == 0 || code == MDB_NOTFOUND ? insert(rows, id, request) : code;
 }
 
 int Requests::prolong(const Rows& rows, const RequestName& name, std::uint64_t time) {
   if (name.until <= time) return 0;
-  const std::string key = request_key(name.id);
   StoredRow row;
-  const int code = rows.get_stored(key, row);
+  const int code = locate(rows, name.id, time, row);
   if (code != 0 || !row.is_intact()) return code;  // a new checksum would hide the damage
   Request request = decode_request(row.value()).value();
   if (name.until <= request.expires) return 0;
   request.expires = name.until;
-  return put(rows, name.id, request);
+  return put(rows, name.id, request, time);
 }
 
 int Requests::write_expiries(const Rows& rows) {
@@ -128,28 +201,49 @@ int Requests::write_expiries(const Rows& rows) {
   return code;
 }
 
-int Requests::end_batch(const Rows& rows, std::uint64_t time, std::size_t count) {
-  if (const int code = write_expiries(rows); code != 0) return code;
-  if (time < next_expiry_) return 0;
-  std::vector<std::pair<std::string, std::string>> expired;
-  std::uint64_t next = never;
-  int code = rows.each_stored(expiry_prefix, expiry_prefix, [&](const StoredRow& row) {
+/// Removes at most `count` expired requests, and subtracts them from it. The keys with `prefix` begin with the time of expiry.
+int Requests::remove_expired(const Rows& rows, std::string_view prefix, std::uint64_t time, std::size_t& count) {
+  std::vector<std::string> keys;
+  int code = rows.each_stored(prefix, prefix, [&](const StoredRow& row) {
     if (!row.is_intact()) return found_damage_ = true;  // its request may not have expired
-    const std::string_view key = row.key, id = row.value();
-    const std::uint64_t expires = id_of_key(key.substr(0, expiry_prefix.size() + 8), expiry_prefix).value_or(0);
-    if (time < expires || expired.size() == count) {
-      next = expires;
+    const std::uint64_t expires = id_of_key(row.key.substr(0, prefix.size() + 8), prefix).value_or(0);
+    if (time < expires || count == 0) {
+      next_expiry_ = std::min(next_expiry_, expires);
       return false;
     }
-    expired.emplace_back(key, id);
+    --count;
+    if (prefix == expiry_prefix) keys.push_back(request_key(row.value()));
+    keys.emplace_back(row.key);
     return true;
   });
-  next_expiry_ = next;
-  for (const auto& [key, id] : expired) {
-    if (code == 0) code = rows.remove(request_key(id));
-    if (code == 0) code = rows.remove(key);
-  }
+  for (const std::string& key : keys) code = code == 0 ? rows.remove(key) : code;
+  if (prefix == expiry_prefix && index_ && !keys.empty()) is_loaded_ = false;  // these may have been the last ones
   return code;
+}
+
+int Requests::end_batch(const Rows& rows, std::uint64_t time, std::size_t count) {
+  int code = write_expiries(rows);
+  if (code == 0) code = load(rows);
+  std::size_t removed = 0;
+  if (code == 0 && time >= next_expiry_) {
+    next_expiry_ = never;
+    if (has_rows_by_id_) code = remove_expired(rows, expiry_prefix, time, count);
+    removed = count;
+    if (code == 0 && index_) code = remove_expired(rows, named_prefix, time, count);
+    removed -= count;
+  }
+  return code == 0 && index_ ? index_->end_batch(rows, time, removed) : code;
+}
+
+void Requests::committed(std::uint64_t time) {
+  if (index_) index_->committed(time);
+}
+
+void Requests::aborted() {
+  if (index_) index_->aborted();
+  unwritten_expiries_.clear();
+  next_expiry_ = 0;
+  is_loaded_ = false;
 }
 
 }  // namespace flotilla::state

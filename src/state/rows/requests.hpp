@@ -7,6 +7,9 @@
 // Whether a request is still remembered depends only on the time of the log, not on whether its row was already
 // removed. So all members decide in the same way, although each removes expired rows at its own pace.
 //
+// A database of format 8 stores the rows in the order of their expiry, so that new ones share pages whatever their ids look like,
+// and finds them through a RequestIndex. Earlier formats store them by id. Such rows stay valid when the format changes.
+//
 // Thread: apply.
 #pragma once
 
@@ -20,6 +23,7 @@
 
 #include "flotilla/error.hpp"
 #include "flotilla/types.hpp"
+#include "state/rows/request_index.hpp"
 #include "state/rows/rows.hpp"
 #include "state/rows/sessions.hpp"
 #include "state/values/effects.hpp"
@@ -56,20 +60,39 @@ class Requests {
   int store(const Rows& rows, const CommandPayload& command, Index index, std::uint64_t time,
             const Result<Bytes>& result, bool replicated_text);
   /// Stores a request in place of any other with this id. Returns LMDB's code.
-  int put(const Rows& rows, std::string_view id, const Request& request);
+  int put(const Rows& rows, std::string_view id, const Request& request, std::uint64_t time);
+  /// Finds the entry that ran a request. Returns LMDB's code: MDB_NOTFOUND if the request is forgotten.
+  int entry_of(const Rows& rows, std::string_view id, std::uint64_t time, Index& entry);
+  /// Gives the database format 8, unless it has that already. Returns LMDB's code.
+  int create_index(const Rows& rows, const RequestIndex::Head& head);
   /// Where put() records what it stores; nullptr: nowhere.
   void record_to(EffectRecorder* effects) noexcept { effects_ = effects; }
   /// To be called at the end of each batch. Completes what put() has stored, and removes at most `count` expired requests.
   /// Returns LMDB's code.
   int end_batch(const Rows& rows, std::uint64_t time, std::size_t count);
+  // One of these two must follow each batch.
+  void committed(std::uint64_t time);
+  void aborted();
   /// No request expires before this log time; 0 if unknown.
   std::uint64_t next_expiry() const noexcept { return next_expiry_; }
   /// Whether a row had a wrong checksum since the last call.
-  bool take_damage() noexcept { return std::exchange(found_damage_, false); }
+  bool take_damage() noexcept { return std::exchange(found_damage_, false) || (index_ && index_->take_damage()); }
 
  private:
+  int load(const Rows& rows);
+  /// Finds the row of an id, which may be damaged or expired. Its key is valid until the next call.
+  int locate(const Rows& rows, std::string_view id, std::uint64_t time, StoredRow& row);
+  /// Requires: the id has no row that has not expired.
+  int insert(const Rows& rows, std::string_view id, const Request& request);
+  int remove_by_id(const Rows& rows, std::string_view id);
   int write_expiries(const Rows& rows);
+  int remove_expired(const Rows& rows, std::string_view prefix, std::uint64_t time, std::size_t& count);
 
+  bool is_loaded_ = false;  ///< whether the next two fields are up to date
+  std::optional<RequestIndex> index_;
+  bool has_rows_by_id_ = true;
+  std::string key_;
+  std::vector<std::uint64_t> candidates_;
   /// The rows that list the batch's requests by expiry. Written in turn with the requests, each would need a search from the root.
   std::vector<std::pair<std::string, std::string>> unwritten_expiries_;
   std::uint64_t next_expiry_ = 0;

@@ -49,8 +49,7 @@ bool StoredRow::is_intact() const {
 }
 
 bool StoredRow::is_usable() const {
-  return key.starts_with(table_prefix) || key.starts_with(request_prefix) || key.starts_with(expiry_prefix) ||
-         key.starts_with(caveat_prefix) || key.starts_with(timer_prefix) || is_intact();
+  return key.starts_with(table_prefix) || is_request_row(key) || key.starts_with(timer_prefix) || is_intact();
 }
 
 std::string table_key(std::string_view name) {
@@ -73,6 +72,30 @@ std::string expiry_key(std::uint64_t expires, Index index) {
   std::string key = id_key(expiry_prefix, expires);
   append_ordered(key, index.value);
   return key;
+}
+
+std::string named_key(std::uint64_t expires, std::string_view id) {
+  std::string key;
+  key.reserve(named_prefix.size() + sizeof expires + id.size());
+  append_ordered(key.append(named_prefix), expires);
+  key.append(id);
+  return key;
+}
+
+std::string request_log_key(std::uint64_t merges, std::uint64_t number) {
+  std::string key = id_key(request_log_prefix, merges);
+  append_ordered(key, number);
+  return key;
+}
+
+std::string request_chunk_key(std::uint64_t last_hash) {
+  return id_key(request_chunk_prefix, last_hash);
+}
+
+bool is_request_row(std::string_view key) {
+  constexpr std::array prefixes{request_prefix,     expiry_prefix,        named_prefix,
+                                request_log_prefix, request_chunk_prefix, caveat_prefix};
+  return std::ranges::any_of(prefixes, [key](std::string_view prefix) { return key.starts_with(prefix); });
 }
 
 std::string caveat_key(Index index) {
@@ -235,11 +258,11 @@ Result<Applied> read_applied(const GetRow& get) {
     return fail(lmdb::error_of(code, "read the format row"));
   }
   const auto version = decode_format(bytes);
-  if (version < format_version || version > newer_step_format_version) {
+  if (version < format_version || version > request_index_format_version) {
     return fail(Errc::version_unsupported,
                 fmt::format("the database has format {}, but this build reads only {} to {}; nothing was changed. Use "
                             "a build that reads this format",
-                            version.value_or(0), format_version, newer_step_format_version));
+                            version.value_or(0), format_version, request_index_format_version));
   }
   if (const int code = get(applied_key, bytes); code != 0) {
     return fail(lmdb::error_of(code, "read the applied row"));

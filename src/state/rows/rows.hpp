@@ -27,17 +27,24 @@ inline constexpr std::uint32_t format_version = 5;
 inline constexpr std::uint32_t schema_format_version = 6;
 /// The format for as long as a step runs that release 1.1 would get wrong.
 inline constexpr std::uint32_t newer_step_format_version = 7;
+/// The format of a database that has a request index. It includes all of the others.
+inline constexpr std::uint32_t request_index_format_version = 8;
 
 inline constexpr std::string_view format_key = "format";
 inline constexpr std::string_view applied_key = "applied";
 inline constexpr std::string_view configuration_key = "configuration";
 inline constexpr std::string_view versions_key = "versions";
 inline constexpr std::string_view decided_key = "decided";
+inline constexpr std::string_view new_database_key = "new database";
+inline constexpr std::string_view request_index_key = "request index";
 inline constexpr std::string_view table_prefix = "table/";
 inline constexpr std::string_view session_prefix = "session/";
 inline constexpr std::string_view node_prefix = "node/";
 inline constexpr std::string_view request_prefix = "request/";
 inline constexpr std::string_view expiry_prefix = "expiry/";
+inline constexpr std::string_view named_prefix = "named/";
+inline constexpr std::string_view request_log_prefix = "named log/";
+inline constexpr std::string_view request_chunk_prefix = "named chunk/";
 inline constexpr std::string_view caveat_prefix = "caveat/";
 inline constexpr std::string_view timer_prefix = "timer/";
 inline constexpr std::string_view failed_timer_prefix = "failed/";
@@ -51,6 +58,11 @@ std::string node_key(NodeId node_id);
 std::string request_key(std::string_view id);
 /// These keys sort in the order in which requests expire.
 std::string expiry_key(std::uint64_t expires, Index index);
+std::string named_key(std::uint64_t expires, std::string_view id);
+std::string request_log_key(std::uint64_t merges, std::uint64_t number);
+std::string request_chunk_key(std::uint64_t last_hash);
+/// Whether this is one of the rows that there are for each request, in any format.
+bool is_request_row(std::string_view key);
 std::string caveat_key(Index index);
 /// These keys sort in the order in which timers are due. `number` distinguishes the timers that one entry began.
 std::string timer_key(std::uint64_t due, Index index, std::uint64_t number);

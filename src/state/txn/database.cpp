@@ -97,9 +97,9 @@ Result<void> Database::flush() {
   return {};
 }
 
-Result<BatchTxn::Open> Database::begin_batch() {
+Result<BatchTxn::Open> Database::begin_batch(std::uint64_t time) {
   BatchTxn::Open txn(buffered_ ? static_cast<BatchTxn*>(buffered_.get()) : direct_.get());
-  const int code = buffered_ ? buffered_->begin() : direct_->begin();
+  const int code = buffered_ ? buffered_->begin(time) : direct_->begin();
   if (code != 0) return fail(write_error(code, "begin a write transaction"));
   return txn;
 }

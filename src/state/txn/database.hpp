@@ -53,8 +53,8 @@ class Database {
   buffer::WriteBuffer* buffer() const noexcept { return buffer_.get(); }
   /// Makes LMDB have all committed batches. After an error, the write buffer still has them.
   [[nodiscard]] Result<void> flush();
-  /// Requires: the previous batch has ended.
-  [[nodiscard]] Result<BatchTxn::Open> begin_batch();
+  /// `time` is the log time of the batch. Requires: the previous batch has ended.
+  [[nodiscard]] Result<BatchTxn::Open> begin_batch(std::uint64_t time);
   /// Makes `pairs` show what is applied, for as long as the result lives. This does not count as a reader of the application.
   [[nodiscard]] Result<lmdb::Txn> read_applied(buffer::MergedPairs& pairs) const;
   /// Thread: apply, between two batches.

@@ -371,8 +371,12 @@ Result<void> WriteTxnState::store_schema(const std::string& name, state::StoredT
   const bool is_newer = schema->needs_release_1_2();
   int code = 0;
   if (before == nullptr || before->needs_release_1_2() != is_newer) {
-    code = rows.put(state::format_key,
-                    state::encode_format(is_newer ? state::newer_step_format_version : state::schema_format_version));
+    std::string_view format;
+    code = rows.get(state::format_key, format);
+    if (code == 0 && state::decode_format(format) < state::request_index_format_version) {
+      code = rows.put(state::format_key,
+                      state::encode_format(is_newer ? state::newer_step_format_version : state::schema_format_version));
+    }
   }
   if (code == 0) code = rows.put(key, row);
   if (code != 0) return failed(code, "store the schema");

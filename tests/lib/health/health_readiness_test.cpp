@@ -74,15 +74,6 @@ TEST_CASE("a member that is unfit to lead, or listens only on loopback, is a war
   CHECK(says(health, "it listens at 127.0.1.1."));
 }
 
-TEST_CASE("the advice to use a write buffer is a note, and the cluster stays healthy") {
-  Cluster cluster;
-  cluster[1].write_buffer_would_help = true;
-  const Health health = assess(cluster.answers);
-  CHECK(health.condition == Condition::healthy);
-  REQUIRE(health.notes.size() == 1);
-  CHECK(health.notes[0].what.starts_with("b rewrites"));
-}
-
 TEST_CASE("a fragmented file is a note with its cure, unless that is running") {
   Cluster cluster;
   cluster[1].fragmented = cluster[2].fragmented = cluster[2].compacting = true;

@@ -401,12 +401,13 @@ TEST_CASE("a request is not forgotten because its time of expiry has changed on 
   Options options = test_options(directory / "data");
   options.verify_bytes_max = 0;
   const Bytes first = DB::open(options, test_commands()).value().command("time", {}, {.request_id = "a"}).get().value();
-  const std::string prefix("expiry/\0", 8);
+  const std::string prefix("named/\0", 7);
   const char highest = static_cast<char>(std::stoull(first) >> 48);
   REQUIRE(change_bytes(options.data_dir / "state" / "data.mdb", prefix + highest, prefix + '\0') > 0);
   DB db = DB::open(options, test_commands()).value();
   REQUIRE(db.barrier().get());
-  REQUIRE(db.command("time", {}, {.request_id = "a"}).get().value() == first);
+  const Result<Bytes> again = db.command("time", {}, {.request_id = "a"}).get();
+  REQUIRE_FALSE(again);
   eventually([&] { return db.status().diverged.has_value(); });
 }
 

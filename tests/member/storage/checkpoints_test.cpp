@@ -142,9 +142,10 @@ namespace {
 /// A store whose apply and checkpoints run on separate executors, as in a member, with a tick every 20 ms.
 class Busy {
  public:
-  explicit Busy(std::uint64_t growth_bytes, std::size_t write_buffer_bytes = 0)
-      : store_(test::open_store(dir_ / "state", files::posix_file_system(), write_buffer_bytes)) {
-    options_.write_buffer_bytes = write_buffer_bytes;
+  explicit Busy(std::uint64_t growth_bytes, const state::buffer::Limits& buffer = {})
+      : store_(state::Store::open({.directory = dir_ / "state", .map_size = 1u << 30, .sync = false, .buffer = buffer},
+                                  test::test_commands())
+                   .value()) {
     options_.checkpoint_growth_bytes = growth_bytes;
     options_.batch_entries_max = 16;
     options_.batch_bytes_max = 1u << 20;
@@ -161,13 +162,15 @@ class Busy {
   }
 
   bool counts_log = false;
+  std::uint64_t stride = 1;  ///< between two keys
   /// Submits `count` entries. Each replaces one of `keys` values with a value of `bytes` bytes.
   void submit(std::uint64_t count, std::size_t bytes, std::uint64_t keys) {
     const std::string value(bytes, 'x');
     std::vector<raft::Entry> entries;
     for (; count > 0; --count) {
       ++last_;
-      entries.push_back(test::command_entry(last_, "put", {std::to_string(last_ % keys), value}));
+      entries.push_back(test::command_entry(last_, "put", {std::to_string(last_ * stride % keys), value}));
+      entries.back().time = static_cast<std::uint64_t>(scheduler_.now() / 1us);
     }
     applier_->submit(std::move(entries));
   }
@@ -192,7 +195,7 @@ class Busy {
     return status;
   }
   bool done() const { return store_->applied_index() == Index{last_}; }
-  const state::Store& store() const { return *store_; }
+  state::Store& store() { return *store_; }
 
  private:
   test::TempDir dir_;
@@ -227,7 +230,7 @@ TEST_CASE("apply pauses while a slow checkpoint lets the database file grow, and
 }
 
 TEST_CASE("a full write buffer gets a checkpoint, and apply is never more than two layers ahead of the last one") {
-  Busy busy(512u << 20, 256u << 10);
+  Busy busy(512u << 20, {256u << 10});
   for (const std::uint64_t burst : {300, 1000}) {
     busy.pause_disk(10s);
     busy.submit(burst, 1000, 10);
@@ -241,20 +244,44 @@ TEST_CASE("a full write buffer gets a checkpoint, and apply is never more than t
   }
 }
 
-TEST_CASE("the status suggests a write buffer for many small scattered writes only") {
-  const auto suggests = [](std::size_t buffer_bytes, std::uint64_t entries_per_tick, std::size_t value_bytes) {
-    Busy busy(512u << 20, buffer_bytes);
-    busy.counts_log = true;
-    for (int tick = 0; tick < 130; ++tick) {
-      busy.submit(entries_per_tick, value_bytes, 1000);
+TEST_CASE("an automatic buffer is flushed soon after the last command, and needs a checkpoint only if it is large") {
+  for (const int ticks : {3, 100}) {
+    CAPTURE(ticks);
+    Busy busy(512u << 20, {.bytes = 64u << 20, .automatic = {{[] { return std::uint64_t{1} << 32; }, 256u << 10}}});
+    busy.stride = 7919;
+    for (int tick = 0; tick < ticks; ++tick) {
+      busy.submit(100, 100, 100'000);
       busy.run_for(20ms);
     }
-    return busy.status().write_buffer_would_help;
+    REQUIRE(busy.status().buffered_bytes > 0);
+    const Index before = busy.status().checkpoint_index;
+    busy.run_for(200ms);
+    CHECK(busy.status().buffered_bytes == 0);
+    CHECK((busy.status().checkpoint_index > before) == (ticks == 100));
+  }
+}
+
+TEST_CASE("an automatic buffer that scans do not want is emptied by the checkpoint thread, not by a command") {
+  Busy busy(512u << 20, {.bytes = 64u << 20, .automatic = {{[] { return std::uint64_t{1} << 32; }, 256u << 10}}});
+  busy.stride = 7919;
+  const auto write_for = [&](int ticks, int scans) {
+    for (int tick = 0; tick < ticks; ++tick) {
+      busy.submit(100, 100, 100'000);
+      busy.run_for(20ms);
+      const ReadTxn txn = busy.store().read().value();
+      for (int scan = 0; scan < scans; ++scan) REQUIRE(std::ranges::distance(txn.table("t").all()) > 0);
+    }
   };
-  CHECK(suggests(0, 800, 10));
-  CHECK_FALSE(suggests(0, 10, 10));
-  CHECK_FALSE(suggests(0, 50, 20'000));
-  CHECK_FALSE(suggests(1u << 20, 800, 10));
+  write_for(60, 0);
+  const std::uint64_t buffered = busy.status().buffered_bytes;
+  REQUIRE(buffered > 500'000);
+  busy.pause_disk(1s);
+  write_for(20, 2);
+  CHECK(busy.store().buffer_usage().is_retiring);
+  CHECK(busy.status().buffered_bytes > buffered);
+  write_for(60, 2);
+  CHECK(busy.done());
+  CHECK(busy.store().buffer_usage().layer_bytes == 0);
 }
 
 TEST_CASE("the file of a small database stays small when its rows are overwritten many times") {
