@@ -28,10 +28,12 @@ class Format(Case):
 
     def test_an_old_member_that_is_killed_agrees_with_buffered_ones(self):
         first, _, last = self.cluster(new, new, old)
+        for member, release in zip(self.members, (new, new, old)):
+            restart(member, release('moved'))  # it has the standard commands
         words = first.program.path, 'bench', '-c', first.address, '--seconds', '6'
         with subprocess.Popen(words, stdout=subprocess.DEVNULL) as load:
             wait_until('the leader buffers its writes', lambda: first.status()['buffered_bytes'] > 0)
-            restart(last, old('first'), Member.kill)
+            restart(last, old('moved'), Member.kill)
         self.assertEqual(load.returncode, 0)
         self.check_agreement()
         self.assertEqual([self.format_of(member) for member in self.members], [6, 6, 6])

@@ -10,7 +10,7 @@ test('shapes', executable('test_shapes', 'lmdb/lopsided_test.cpp', 'lmdb/model_t
   dependencies: [state_dep, test_dep]), suite: ['unit', 'main'], timeout: 120)
 test('buffer', executable('test_buffer', 'buffer/gaps_test.cpp', 'buffer/policy_test.cpp', 'buffer/twin_test.cpp', 'buffer/write_buffer_test.cpp',
   'lmdb/cold_pages_test.cpp', link_args: '-Wl,--wrap=madvise',
-  dependencies: [state_dep, test_dep]), suite: ['unit', 'threads', 'asan'], timeout: 120)
+  dependencies: [state_dep, files_testing_dep, test_dep]), suite: ['unit', 'threads', 'asan'], timeout: 120)
 test('content', executable('test_content', 'copies/content_test.cpp', dependencies: [state_dep, test_dep]), suite: ['unit', 'main'])
 test('state_typed', executable('test_state_typed', 'values/shape_test.cpp', 'txn/typed_test.cpp', dependencies: [state_dep, msgpack_dep, test_dep]),
   suite: 'unit')

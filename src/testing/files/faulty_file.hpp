@@ -62,8 +62,11 @@ class FaultyFileSystem final : public FileSystem {
     return guard("exists", path, [&] { return inner_.exists(path); });
   }
   Result<std::uint64_t> free_bytes(const std::string& directory) override {
+    if (free_bytes_) return *free_bytes_;
     return inner_.free_bytes(directory);  // no fault: a member that does not know the number goes on
   }
+  /// Makes free_bytes() return this. Call it before other threads use the object.
+  void set_free_bytes(std::uint64_t bytes) { free_bytes_ = bytes; }
 
  private:
   class Handle;
@@ -80,6 +83,7 @@ class FaultyFileSystem final : public FileSystem {
   }
 
   FileSystem& inner_;
+  std::optional<std::uint64_t> free_bytes_;
   Fault fault_;
   std::atomic<std::uint64_t> calls_{0};
   std::atomic<bool> struck_{false};

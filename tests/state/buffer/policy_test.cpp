@@ -3,6 +3,7 @@
 
 #include "base/random.hpp"
 #include "state/support.hpp"
+#include "testing/files/faulty_file.hpp"
 
 using namespace state_test;
 
@@ -89,9 +90,13 @@ TEST_CASE("an automatic buffer is smaller or absent if memory, the map or the di
   CHECK(Load(224 * unit).write(50, 20, 50) == 10 * unit);
   CHECK(Load(100 * unit).write(50, 20, 50) == 0);
   CHECK(Load(1U << 30, [](StoreOptions& options) { options.buffer.file_bytes_max = 1U << 20; }).write(50, 20, 50) == 0);
-  CHECK(Load(1U << 30, [](StoreOptions& options) {
-          options.buffer.disk_reserve_bytes = 1ULL << 60;
-        }).write(50, 20, 50) == 0);
+  // The flushes would fit on the smaller disk, but a backup might then not.
+  for (const std::uint64_t free : {1000 * unit, 100'000 * unit}) {
+    flotilla::files::FaultyFileSystem disk(flotilla::files::posix_file_system());
+    disk.set_free_bytes(free);
+    Load load(1U << 30, [&](StoreOptions& options) { options.files = &disk; });
+    CHECK((load.write(50, 20, 50) == 0) == (free == 1000 * unit));
+  }
 }
 
 }  // namespace policy_test

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "state/support.hpp"
+#include "state/txn/database.hpp"
 #include "state/txn/verification.hpp"
 
 using namespace state_test;
@@ -45,6 +46,25 @@ class Buffered : public Rig {
 };
 
 }  // namespace
+
+TEST_CASE("a cursor that has read ahead in LMDB turns at the pair that it has returned last") {
+  Buffered rig(1 << 20);
+  rig.put(0, 40, 1, "stored");
+  REQUIRE(rig.store().checkpoint());
+  rig.put(5, 6, 1, "buffered");
+  flotilla::state::buffer::MergedPairs pairs;
+  const auto database = rig.store().database();
+  const auto txn = database->read_applied(pairs).value();
+  std::unique_ptr<flotilla::state::PairCursor> cursor;
+  REQUIRE(pairs.open_cursor(database->catalog()->at("t").dbi, cursor) == 0);
+  flotilla::KeyValue pair;
+  std::span<const flotilla::KeyValue> run;
+  REQUIRE(cursor->move(MDB_FIRST, pair) == 0);
+  REQUIRE(cursor->read_many(MDB_NEXT, run) == 0);
+  REQUIRE(run.back().first == "00000004");
+  REQUIRE(cursor->move(MDB_PREV, pair) == 0);
+  CHECK(pair.first == "00000003");
+}
 
 TEST_CASE("a copy and a checkpoint include what is buffered") {
   Buffered rig(1 << 20);

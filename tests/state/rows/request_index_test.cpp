@@ -145,11 +145,17 @@ TEST_CASE("the request index keeps one round of its log, and shrinks when the re
 
 TEST_CASE("a damaged row of the request index is reported, and no request runs twice") {
   for (const std::string_view prefix : {state::request_log_prefix, state::request_chunk_prefix}) {
-    for (const int new_ids : {0, 40}) {
+    for (const bool merges_first : {false, true}) {
       CAPTURE(prefix);
       Indexed rig;
       rig.options().verify_bytes_max = 0;
       rig.create_index();
+      const auto get = [&](const std::string& id) {
+        Entry entry = command_entry(rig.next_index(), "get", {"t", "k"}, {}, 0, {id, id.empty() ? 0U : 10U});
+        entry.time = rig.time;
+        REQUIRE(rig.apply({entry}));
+      };
+      for (int i = 0; merges_first && i < 43; ++i) get("short " + std::to_string(i));
       for (int i = 0; i < 103; ++i) rig.count(std::to_string(i));
       rig.close();
       const auto rows = dump(rig.options().directory)["__flotilla"];
@@ -157,7 +163,8 @@ TEST_CASE("a damaged row of the request index is reported, and no request runs t
         if (key.starts_with(prefix)) flotilla::test::change_bytes(rig.data_file(), key + value, key + "lost");
       }
       rig.open();
-      for (int i = 0; i < new_ids; ++i) CHECK(rig.count("new " + std::to_string(i)) == std::to_string(104 + i));
+      rig.time += 10;
+      for (int i = 0; merges_first && i < 20; ++i) get("");  // the removals cause merges, without a lookup
       for (int i = 0; i < 103; ++i) CHECK(rig.count(std::to_string(i)) == std::to_string(i + 1));
       CHECK(rig.store().damage());
     }
