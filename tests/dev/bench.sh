@@ -7,8 +7,8 @@
 # `domain` out. --quick takes 5 minutes, and `tests/bench/compare.py --help` lists the other flags.
 # docs/performance.md explains the results.
 #
-#   domain        Compare a ledger, an index build, updates beyond memory, a cold scan and TPC-C with RocksDB and SQLite. This
-#                 takes about 7 minutes. `./dev bench domain --help` lists further rows, and its flags.
+#   domain        Compare the default options with etcd, Redis, RocksDB and SQLite: remote puts, SET, random puts, TPC-C, request
+#                 ids, a ledger, and scans. This takes about 8 minutes. `./dev bench domain --help` lists further rows and flags.
 #   distance      Measure one caller of three members with round trips of 20 and 80 ms. Argument: the seconds per row.
 #   tpcc          Run the workload of examples/tpcc on SQLite, on hand-made indexes and on declared ones, for about three
 #                 minutes. Flags: --rounds, --milliseconds (of a round), --warehouses, --items, --customers, --directory.
@@ -59,7 +59,8 @@ build_peers() {
 
 bench_domain() {
   install_missing "${domain_packages[@]}"
-  install_servers "${redis_packages[@]}" && build release $cli tests/bench/domain/on_{flotilla,ledger,index,tpcc,lmdb,rocksdb} &&
+  install_servers etcd-server "${redis_packages[@]}" &&
+    build release $cli tests/bench/domain/on_{flotilla,remote,ledger,index,tpcc,lmdb,rocksdb} &&
     exec python3 -B tests/bench/domain/rows.py --build build/release "$@"
 }
 

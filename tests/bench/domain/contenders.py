@@ -20,7 +20,7 @@ class Work:
     in_flight: int = 1
 
     def only_reads(self) -> bool:
-        return self.name in ('get', 'scan', 'long_scan')
+        return self.name in ('get', 'scan', 'long_scan', 'scan_beside_puts')
 
 
 @dataclasses.dataclass(frozen=True)
@@ -111,12 +111,15 @@ class Worker:
         self.process.kill()
         self.process.wait()
 
+    def processes(self) -> list[int]:
+        return [self.process.pid]
+
     def sample_memory(self) -> None:
         """The kernel keeps no peak of the anonymous memory."""
-        for line in Path(f'/proc/{self.process.pid}/status').read_text().splitlines():
-            name, _, value = line.partition(':')
-            if name in self.peak_kib:
-                self.peak_kib[name] = max(self.peak_kib[name], int(value.split()[0]))
+        status = ''.join(Path(f'/proc/{one}/status').read_text() for one in self.processes())
+        lines = [line.split() for line in status.splitlines()]
+        for name, peak in self.peak_kib.items():
+            self.peak_kib[name] = max(peak, sum(int(words[1]) for words in lines if words[0] == f'{name}:'))
 
     def run(self, work: Work) -> int:
         """Returns the number of operations."""
@@ -137,8 +140,9 @@ class Worker:
         self.locked = lock_in_memory(self.directory) if self.stays_cached else []
 
     def processor_seconds(self) -> float:
-        fields = Path(f'/proc/{self.process.pid}/stat').read_text().rpartition(')')[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf('SC_CLK_TCK')
+        """Includes the children that have ended, such as the one with which Redis rewrites its log."""
+        fields = [Path(f'/proc/{one}/stat').read_text().rpartition(')')[2].split() for one in self.processes()]
+        return sum(int(ticks) for one in fields for ticks in one[11:15]) / os.sysconf('SC_CLK_TCK')
 
     def measure(self, work: Work) -> Figures:
         """All figures include what the work leaves pending."""
@@ -173,26 +177,3 @@ class Worker:
         self.start()
         self.run(Work('put', 1))
         return time.monotonic() - begin
-
-
-class RedisServer(Worker):
-    """A server that redis-benchmark calls, with 100,000 keys."""
-    PAIR = ['key:__rand_int__', 'x' * 100]
-    REQUESTS = {'ten_puts': ['MSET', *PAIR * 10], 'pipelined': ['-P', '16', 'SET', *PAIR]}
-
-    def __init__(self, command: list[str], directory: Path, port: int) -> None:
-        super().__init__(command, directory)
-        self.address = ['-h', '127.0.0.1', '-p', str(port)]
-
-    def settle(self) -> None:
-        for _ in range(200):
-            if subprocess.run(['redis-cli', *self.address, 'SET', 'a', 'b'], capture_output=True).stdout == b'OK\n':
-                return
-            time.sleep(0.05)
-        raise self.failure()
-
-    def run(self, work: Work) -> int:
-        command = ['redis-benchmark', *self.address, '-c', str(work.in_flight), '-r', '100000', '-n', str(work.count),
-                   '--csv', *self.REQUESTS[work.name]]
-        subprocess.check_output(command, timeout=300)
-        return work.count

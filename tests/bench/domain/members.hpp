@@ -44,10 +44,12 @@ class Members {
     return leads == all_.end() ? all_.front() : *leads;
   }
   void settle() {
+    std::vector<std::future<Result<void>>> checkpoints;
     for (DB& db : all_) {
       must(db.barrier().get());
-      must(db.checkpoint().get());
+      checkpoints.push_back(db.checkpoint());
     }
+    for (auto& checkpoint : checkpoints) must(checkpoint.get());
   }
 
  private:

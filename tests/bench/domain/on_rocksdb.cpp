@@ -27,7 +27,7 @@ class Rocks {
     rocksdb::Options options;
     options.create_if_missing = true;
     options.compression = rocksdb::kNoCompression;
-    options.write_buffer_size = setup.write_buffer_bytes();
+    options.write_buffer_size = setup.write_buffer_bytes().value_or(options.write_buffer_size);
     rocksdb::BlockBasedTableOptions tables;
     tables.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
     options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));

@@ -9,7 +9,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TypeVar
 
-from contenders import Figures, RedisServer, Work, Worker, free_ports, memory_limit, sync_and_evict
+import servers
+from contenders import Figures, Work, Worker, memory_limit, sync_and_evict
 
 T = TypeVar('T')
 
@@ -20,9 +21,11 @@ class Program:
     name: str
     keys: int = 0
     settings: tuple[str, ...] = ()
+    folder: Path | None = None  # of another build's workers
 
     def plus(self, **more: object) -> 'Program':
-        return Program(self.name, self.keys, (*self.settings, *(f'{name}={value}' for name, value in more.items())))
+        added = (f'{name}={value}' for name, value in more.items())
+        return dataclasses.replace(self, settings=(*self.settings, *added))
 
 
 def spread(values: list[float], form: str = '.2f') -> str:
@@ -31,10 +34,10 @@ def spread(values: list[float], form: str = '.2f') -> str:
 
 def print_rounds(title: str, rounds: dict[str, list[Figures]]) -> None:
     """Prints medians and ranges. Each ratio is to the first contender in the same round."""
-    print(f'\n{title}\n{"":10}{"per second":>36}{"ratio":>23}  seconds  processor us  disk bytes  peak MiB  with maps')
+    print(f'\n{title}\n{"":14}{"per second":>36}{"ratio":>23}  seconds  processor us  disk bytes  peak MiB  with maps')
     for name, own in rounds.items():
         ratios = [one.rate / peer.rate for one, peer in zip(own, next(iter(rounds.values())))]
-        print(f'{name:10}{spread([one.rate for one in own], ",.0f"):>36}{spread(ratios):>23}'
+        print(f'{name:14}{spread([one.rate for one in own], ",.0f"):>36}{spread(ratios):>23}'
               f'{statistics.median(one.seconds for one in own):9.1f}'
               f'{statistics.median(one.processor_us for one in own):14.2f}'
               f'{statistics.median(one.disk_bytes for one in own):12,.0f}'
@@ -55,14 +58,17 @@ class Row(contextlib.ExitStack):
     def memory_limit(self, limit: int) -> list[str]:
         return self.enter_context(memory_limit(self.directory().name, limit))
 
-    def rocksdb(self, keys: int, buffer: int = 0) -> Program:
-        return Program('on_rocksdb', keys).plus(write_buffer_bytes=buffer or self.options.buffer)
+    def ours(self, name: str, keys: int = 0) -> Program:
+        """A worker with Flotilla's default options, unless the command line sets a buffer."""
+        buffer = self.options.buffer
+        return Program(name, keys) if buffer is None else Program(name, keys).plus(write_buffer_bytes=buffer)
 
-    def both(self, ours: Program, buffer: int = 0) -> dict[str, Program]:
-        return {'direct': ours, 'buffer': ours.plus(write_buffer_bytes=buffer or self.options.buffer)}
+    def baseline(self, ours: Program) -> dict[str, Program]:
+        """The same worker of the other build, if the command line names one."""
+        return {'baseline': dataclasses.replace(ours, folder=self.options.baseline)} if self.options.baseline else {}
 
-    def chosen(self, ours: Program, buffer: int = 0) -> dict[str, Program]:
-        return {name: one for name, one in self.both(ours, buffer).items() if name == 'buffer' or self.options.direct}
+    def beside_baseline(self, ours: Program) -> dict[str, Program]:
+        return {**(self.baseline(ours) or {'no buffer': ours.plus(write_buffer_bytes=0)}), 'Flotilla': ours}
 
     def ready(self, worker: Worker) -> Worker:
         self.callback(worker.kill)
@@ -70,24 +76,25 @@ class Row(contextlib.ExitStack):
         worker.keep_cached()
         return worker
 
+    def command(self, program: Program) -> list[str]:
+        folder = program.folder or self.options.build / 'tests/bench/domain'
+        return [str(folder / program.name), str(program.keys), *program.settings]
+
     def worker(self, program: Program, stays_cached: bool) -> Worker:
-        path = self.options.build / 'tests/bench/domain' / program.name
-        return self.ready(Worker([str(path), str(program.keys), *program.settings], self.directory(), stays_cached))
+        return self.ready(Worker(self.command(program), self.directory(), stays_cached))
 
     def start(self, programs: dict[str, Program], stays_cached: bool = True) -> dict[str, Worker]:
-        return {name: self.worker(one, stays_cached) for name, one in programs.items()
-                if name not in self.options.without}
+        return {name: self.worker(one, stays_cached) for name, one in programs.items()}
 
-    def redis(self, name: str) -> Worker:
-        port, = free_ports(1)
+    def remote(self, keys: int, cluster: servers.Servers) -> Worker:
+        self.callback(cluster.kill)
+        return self.ready(servers.RemoteWorker(self.command(Program('on_remote', keys).plus(**cluster.settings())),
+                                               cluster))
+
+    def served(self, keys: int, members: int, protocol: str) -> Worker:
+        """Members that run as `flotilla serve`, with a client of this protocol."""
         program = self.options.build / 'src/cli/flotilla'
-        command = [str(program), 'serve', 'data', '--listen', f'127.0.0.1:{port}', '--redis']
-        if name == 'buffer':
-            command += ['--write-buffer', str(self.options.buffer)]
-        if name == 'Redis':
-            command = ['redis-server', '--bind', '127.0.0.1', '--port', str(port), '--save', '', '--logfile', 'log',
-                       '--appendonly', 'yes', '--appendfsync', 'always']
-        return self.ready(RedisServer(command, self.directory(), port))
+        return self.remote(keys, servers.Flotilla(self.directory(), program, members, protocol, self.options.buffer))
 
     def once(self, program: Program, work: Work) -> Figures:
         """Measures a new database, and checks the result."""
@@ -110,7 +117,7 @@ class Row(contextlib.ExitStack):
         return figures
 
     def turns(self, title: str, contenders: dict[str, T], measure: Callable[[T], Figures]) -> None:
-        rounds: dict[str, list[Figures]] = {name: [] for name in contenders if name not in self.options.without}
+        rounds: dict[str, list[Figures]] = {name: [] for name in contenders}
         for number in range(self.options.rounds):
             for name in reversed(rounds) if number % 2 else rounds:
                 rounds[name].append(measure(contenders[name]))

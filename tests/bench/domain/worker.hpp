@@ -13,6 +13,7 @@
 #include <functional>
 #include <iostream>
 #include <map>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -62,8 +63,9 @@ struct Setup {
     }
   }
   bool is_on_sqlite() const { return settings.contains("on") && settings.at("on") == "sqlite"; }
-  std::size_t write_buffer_bytes() const {
-    return settings.contains("write_buffer_bytes") ? std::stoull(settings.at("write_buffer_bytes")) : 0;
+  std::optional<std::size_t> write_buffer_bytes() const {
+    if (!settings.contains("write_buffer_bytes")) return std::nullopt;
+    return std::stoull(settings.at("write_buffer_bytes"));
   }
 
   std::uint64_t keys = 0;

@@ -3,6 +3,7 @@
 
 #include <filesystem>
 #include <memory>
+#include <optional>
 
 #include "tpcc/workload.hpp"
 
@@ -21,9 +22,10 @@ class Contender {
 std::unique_ptr<Contender> on_sqlite(const std::filesystem::path& file, const Scale& scale,
                                      bool has_foreign_keys = false);
 std::unique_ptr<Contender> on_hand_made_indexes(const std::filesystem::path& directory, const Scale& scale);
+/// Without `write_buffer_bytes`, the member has its default.
 std::unique_ptr<Contender> on_declared_indexes(const std::filesystem::path& directory, const Scale& scale,
-                                               std::size_t write_buffer_bytes);
+                                               std::optional<std::size_t> write_buffer_bytes);
 std::unique_ptr<Contender> on_declared_references(const std::filesystem::path& directory, const Scale& scale,
-                                                  std::size_t write_buffer_bytes);
+                                                  std::optional<std::size_t> write_buffer_bytes);
 
 }  // namespace tpcc

@@ -1,3 +1,4 @@
+#include <optional>
 #include <utility>
 
 #include <flotilla/flotilla.hpp>
@@ -11,13 +12,18 @@
 namespace tpcc {
 namespace {
 
+flotilla::Options options_for(const std::filesystem::path& directory, std::optional<std::size_t> write_buffer_bytes) {
+  flotilla::Options options{.data_dir = directory};
+  if (write_buffer_bytes) options.write_buffer_bytes = *write_buffer_bytes;
+  return options;
+}
+
 class OnFlotilla final : public Contender {
  public:
   OnFlotilla(const std::filesystem::path& directory, const Scale& scale, Program program,
-             std::size_t write_buffer_bytes = 0)
+             std::optional<std::size_t> write_buffer_bytes)
       : program_(std::move(program)),
-        db_(flotilla::DB::open({.data_dir = directory, .write_buffer_bytes = write_buffer_bytes}, program_.commands)
-                .value()) {
+        db_(flotilla::DB::open(options_for(directory, write_buffer_bytes), program_.commands).value()) {
     flotilla::bench::must(db_.migrate());
     scale_ = load(db_, scale).value();
   }
@@ -41,16 +47,16 @@ class OnFlotilla final : public Contender {
 }  // namespace
 
 std::unique_ptr<Contender> on_hand_made_indexes(const std::filesystem::path& directory, const Scale& scale) {
-  return std::make_unique<OnFlotilla>(directory, scale, program_without_tables<hand_made::Schema>());
+  return std::make_unique<OnFlotilla>(directory, scale, program_without_tables<hand_made::Schema>(), 0);
 }
 
 std::unique_ptr<Contender> on_declared_indexes(const std::filesystem::path& directory, const Scale& scale,
-                                               std::size_t write_buffer_bytes) {
+                                               std::optional<std::size_t> write_buffer_bytes) {
   return std::make_unique<OnFlotilla>(directory, scale, program_of<unreferenced::Schema>(), write_buffer_bytes);
 }
 
 std::unique_ptr<Contender> on_declared_references(const std::filesystem::path& directory, const Scale& scale,
-                                                  std::size_t write_buffer_bytes) {
+                                                  std::optional<std::size_t> write_buffer_bytes) {
   return std::make_unique<OnFlotilla>(directory, scale, program_of<month_one::Schema>(), write_buffer_bytes);
 }
 
