@@ -60,6 +60,9 @@ class ValueWriter {
   void encoded(std::string_view bytes) { bytes_.write(bytes.data(), bytes.size()); }
   Bytes take() { return bytes_.take(); }
 
+  /// For the library.
+  std::string_view view() { return bytes_.view(); }
+
  private:
   detail::ByteSink bytes_;
 };

@@ -196,7 +196,7 @@ bool read_key(KeyReader& in, T& value, bool last) {
 }  // namespace detail
 
 template <class T>
-Bytes encode_key(const T& value) {
+[[gnu::flatten]] Bytes encode_key(const T& value) {
   KeyWriter out;
   detail::write_key(out, value, true);
   return out.take();

@@ -66,8 +66,7 @@ void pack_number(detail::ByteSink& bytes, unsigned char first, Number value) {
   std::memcpy(buffer_, other.buffer_, used_);
 }
 
-Bytes detail::ByteSink::take() {
-  if (spilled_.empty()) return {reinterpret_cast<const char*>(buffer_), std::exchange(used_, 0)};
+[[gnu::noinline]] Bytes detail::ByteSink::take_spilled() {
   spill({});
   return std::exchange(spilled_, {});
 }
@@ -92,10 +91,16 @@ void ValueWriter::boolean(bool value) {
   pack(bytes_, [value](auto& to) { value ? to.pack_true() : to.pack_false(); });
 }
 void ValueWriter::integer(std::int64_t value) {
+  if (value >= 0) return natural(static_cast<std::uint64_t>(value));
   pack(bytes_, [value](auto& to) { to.pack_int64(value); });
 }
-void ValueWriter::natural(std::uint64_t value) {
-  pack(bytes_, [value](auto& to) { to.pack_uint64(value); });
+// msgpack-c writes the same bytes. But it collects them one by one, and the processor stalls when it then copies them as a word.
+[[gnu::flatten]] void ValueWriter::natural(std::uint64_t value) {
+  if (value < few_pairs) return bytes_.number(value, 1);
+  if (value > UINT32_MAX) return bytes_.number(natural_64, 1), bytes_.number(value, 8);
+  const unsigned width = (value > UINT8_MAX ? 1 : 0) + (value > UINT16_MAX ? 1 : 0);
+  const std::size_t bytes = std::size_t{1} << width;
+  bytes_.number(std::uint64_t{natural_8 + width} << 8 * bytes | value, 1 + bytes);
 }
 void ValueWriter::number(float value) {
   pack_number<std::uint32_t>(bytes_, float_32, value);
@@ -119,7 +124,7 @@ void ValueWriter::map(std::size_t size) {
 // msgpack-c has a decoder, too. But it first makes a tree of all values, which needs up to 24 times the memory of the bytes.
 
 /// Reads a number with its highest byte first. Requires: it has 1 to 8 bytes, and so many are left.
-std::uint64_t ValueReader::take(std::size_t bytes) {
+[[gnu::always_inline]] inline std::uint64_t ValueReader::take(std::size_t bytes) {
   std::uint64_t value = 0;
   if (rest_.size() >= sizeof value) {
     std::memcpy(&value, rest_.data(), sizeof value);
@@ -175,15 +180,17 @@ bool ValueReader::integer(std::int64_t& value) {
 }
 
 bool ValueReader::natural(std::uint64_t& value) {
-  if (!rest_.empty() && static_cast<unsigned char>(rest_[0]) < few_pairs) {
-    value = static_cast<unsigned char>(rest_[0]);
+  const auto type = rest_.empty() ? nil : static_cast<unsigned char>(rest_[0]);
+  if (type < few_pairs) {
+    value = type;
     rest_.remove_prefix(1);
     return true;
   }
-  if (!rest_.empty() && static_cast<unsigned char>(rest_[0]) == natural_64) {
-    if (rest_.size() < 9) return false;
+  if (type >= natural_8 && type <= natural_64) {
+    const std::size_t bytes = integer_bytes(type);
+    if (rest_.size() < 1 + bytes) return false;
     rest_.remove_prefix(1);
-    value = take(8);
+    value = take(bytes);
     return true;
   }
   const std::string_view before = rest_;

@@ -212,7 +212,9 @@ TEST_CASE("an edit works on a row with the most fields, and a command can need i
   Full row{};
   row.w = 23;
   row.last = 0;
-  const Full read = full.formats().read(full.formats().write(0, row));
+  ValueWriter oldest;
+  full.formats().write(oldest, 0, row);
+  const Full read = full.formats().read(oldest.view());
   CHECK(std::pair(read.w, read.last) == std::pair(23, 24));
   CHECK(model::needs(full, model::added<"last">).steps == std::vector<std::string>{"added_last"});
 }

@@ -37,11 +37,21 @@ class ByteSink {
     std::memcpy(buffer_ + at, &ordered, sizeof ordered);
   }
   /// Returns all bytes, and leaves the sink empty.
-  Bytes take();
+  Bytes take() {
+    if (!spilled_.empty()) return take_spilled();
+    return {reinterpret_cast<const char*>(buffer_), std::exchange(used_, 0)};
+  }
+  /// Returns all bytes without an allocation, if they fit into the buffer. The view is valid until the next change.
+  std::string_view view() {
+    if (spilled_.empty()) return {reinterpret_cast<const char*>(buffer_), used_};
+    spill({});
+    return spilled_;
+  }
 
  private:
   static constexpr std::size_t buffer_bytes = 1024;
   void spill(std::string_view more);
+  Bytes take_spilled();
   void copy_buffer(const ByteSink& other) noexcept;
 
   Bytes spilled_;  ///< the earlier bytes, which were moved out of the buffer to make room

@@ -57,11 +57,16 @@ class RowFormats {
     }
   }
   template <std::size_t I = newest>
-  Bytes write(std::size_t format, const auto& row) const {
+  void write(ValueWriter& out, std::size_t format, const auto& row) const {
     if constexpr (I > 0) {
-      if (format != I) return write<I - 1>(format, Type<I - 1>(std::get<I - 1>(layouts_).down(row)));
+      if (format != I) return write<I - 1>(out, format, Type<I - 1>(std::get<I - 1>(layouts_).down(row)));
     }
-    return with_tag(tags_[I], encode_row_value(row));
+    if (tags_[I] != 0) out.encoded(with_tag(tags_[I], {}));
+    if constexpr (IsText<Type<I>>) {
+      out.encoded(row);
+    } else {
+      encode(out, row);
+    }
   }
 
   template <std::size_t I = 0>

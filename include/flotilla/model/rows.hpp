@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <limits>
 #include <optional>
 #include <string_view>
@@ -272,6 +273,7 @@ class DeclaredRows {
     static_assert(std::is_void_v<std::invoke_result_t<F&, RowCache<Declared>&>>,
                   "update_many() would ignore the result of its function: use model::raise() for an error");
     std::vector<Bytes> all;
+    if constexpr (requires { std::size(keys); }) all.reserve(std::size(keys));
     for (const auto& key : keys) all.push_back(stored_key(key));
     RowCache<Declared> cache(*declared_, writable(), std::move(all));
     change(cache);
@@ -335,10 +337,10 @@ class DeclaredRows {
                     [[maybe_unused]] const V& row) const {
     IndexKeys keys;
     if (!open_.has_indexes()) return keys;
-    if constexpr (Declared::has_rules) keys.reserve(4);
+    keys.reserve(Declared::part_count);
     declared_->each_index([&](const auto& index) {
       const auto position = open_.maintained(index.name, bytes);
-      if (position) index.each_key(key, row, [&](Bytes one) { keys.emplace_back(*position, std::move(one)); });
+      if (position) index.each_key(key, row, [&](Bytes&& one) { keys.emplace_back(*position, std::move(one)); });
     });
     if constexpr (Declared::has_rules) {
       declared_->each_rule([&](const auto& rule) {
@@ -367,7 +369,9 @@ class DeclaredRows {
     const auto& formats = declared_->formats();
     const auto tag = open_.tag();
     const std::size_t format = tag ? formats.format_of(*tag) : 0;
-    const Bytes value = formats.write(format, row);
+    ValueWriter encoded;
+    formats.write(encoded, format, row);
+    const std::string_view value = encoded.view();
     std::optional<V> read_back;
     if (format != formats.newest) {
       read_back = declared_->read_row(bytes, value);

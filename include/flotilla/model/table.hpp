@@ -88,6 +88,7 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin
   static constexpr bool has_part = (std::is_same_v<Part, Layouts> || ...) || (std::is_same_v<Part, Indexes> || ...) ||
                                    (std::is_same_v<Part, Rules> || ...);
   static constexpr bool has_rules = sizeof...(Rules) > 0;
+  static constexpr std::size_t part_count = sizeof...(Indexes) + sizeof...(Rules);  ///< without layouts
   static constexpr bool has_origin = IsOrigin<Origin>::value;
   using Keys = TableKeys<K, Origin>;
   /// Whether model::needs() accepts this part. Any layout passes here, because the table may have only its name, as a finished

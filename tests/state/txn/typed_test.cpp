@@ -172,6 +172,27 @@ TEST_CASE("msgpack-c's encoding of the same values is understood") {
   CHECK(std::get<6>(value).at("b") == 300);
 }
 
+TEST_CASE("integers of every width have the bytes of msgpack-c") {
+  const auto check = [](auto number) {
+    msgpack::sbuffer packed;
+    msgpack::pack(packed, number);
+    const Bytes bytes = encode_value(number);
+    REQUIRE(bytes == std::string_view(packed.data(), packed.size()));
+    decltype(number) decoded = 0;
+    REQUIRE(decode_value(bytes, decoded));
+    REQUIRE(decoded == number);
+    std::uint64_t cut = 0;
+    REQUIRE_FALSE(flotilla::ValueReader(std::string_view(bytes).substr(0, bytes.size() - 1)).natural(cut));
+  };
+  for (int bits = 0; bits < 64; ++bits) {
+    const std::uint64_t power = std::uint64_t{1} << bits;
+    for (const std::uint64_t number : {power - 1, power, power + 1, ~power}) {
+      check(number);
+      check(static_cast<std::int64_t>(number));
+    }
+  }
+}
+
 TEST_CASE("a value of another type, size or depth is refused (H8)") {
   const auto refused = [](auto wanted, const Bytes& bytes) { return !decode_value(bytes, wanted); };
   CHECK(refused(std::int8_t(), encode_value(128)));
@@ -454,6 +475,7 @@ TEST_CASE("values and keys have the same bytes wherever the writer's buffer ends
     writer.natural('n');
     flotilla::ValueWriter copy;
     copy = writer;
+    REQUIRE(writer.view() == encode_value(text) + "n");
     REQUIRE(writer.take() == encode_value(text) + "n");
     REQUIRE(copy.take() == encode_value(text) + "n");
     REQUIRE(writer.take().empty());
