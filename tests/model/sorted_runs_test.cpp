@@ -255,6 +255,33 @@ TEST_CASE("update_many() writes each row once, in key order, and refuses what wo
   REQUIRE_OK(db.verify());
 }
 
+TEST_CASE("update_many() tells apart many keys of any length, also if they differ only in zero bytes") {
+  static constexpr auto counts = model::table<std::string, int>("counts");
+  Workbench db(counts);
+  Random random(1);
+  std::vector<std::string> keys(3000);
+  std::map<std::string, int> expected;
+  for (std::string& key : keys) {
+    for (std::uint64_t left = 2 + random.below(20); left > 0; --left) key += random.one_in(8) ? 'a' : '\0';
+    ++expected[key];
+  }
+  REQUIRE_OK(db.run([&](WriteTxn& txn) {
+    for (const std::string& key : keys) counts(txn).put(key, 0);
+  }));
+  REQUIRE_OK(db.run([&](WriteTxn& txn) {
+    counts(txn).update_many(keys, [&](auto& rows) {
+      for (const std::string& key : keys) ++rows.at(key);
+    });
+  }));
+  const std::vector<Write> writes = db.scratch().writes();
+  REQUIRE(writes.size() == expected.size());
+  auto write = writes.begin();
+  for (const auto& [key, count] : expected) {
+    REQUIRE(write->key == key);
+    REQUIRE(write++->value == encode_value(count));
+  }
+}
+
 TEST_CASE("update_many() lets two rows swap a unique key, also while their table moves") {
   static constexpr auto moved = model::table<int, shop::UserV1>("people", model::was("users"), shop::by_email);
   static constexpr Command<void(int, int)> exchange{"exchange"};

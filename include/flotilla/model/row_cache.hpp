@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
@@ -39,12 +40,13 @@ class RowSlots {
 
  private:
   void require_unchanged(const Row& row) const;
+  void index_keys();
   std::size_t bucket_of(std::string_view key) const;
 
   const OpenTable& table_;
   std::string key_type_;
   std::vector<Bytes> keys_;
-  std::vector<std::size_t> buckets_;  ///< a hash table of the keys. A bucket holds a slot plus 1, or 0 if it is empty
+  std::vector<std::uint32_t> buckets_;  ///< a hash table of the keys. A bucket holds a slot plus 1, or 0 if it is empty
   std::vector<Row> found_;
 };
 

@@ -4,10 +4,11 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "state/runs/radix_sort.hpp"
 
 namespace flotilla::state::runs {
 
-void Entries::add(std::string_view key, std::string_view value) {
+[[gnu::flatten]] void Entries::add(std::string_view key, std::string_view value) {
   auto* const at = static_cast<char*>(bytes_.allocate(key.size() + value.size(), 1));
   value.copy(at + key.copy(at, key.size()), value.size());
   entries_.emplace_back(std::string_view(at, key.size()), value.size());
@@ -38,7 +39,7 @@ std::span<const Entry> Entries::sorted() {
   if (std::exchange(removed_, 0) > 0) std::erase_if(entries_, [](const Entry& entry) { return entry.key().empty(); });
   positions_.clear();
   positioned_ = 0;
-  std::sort(entries_.begin(), entries_.end());
+  radix_sort(entries_);
   return entries_;
 }
 

@@ -31,6 +31,9 @@ class Entry {
   std::string_view value() const noexcept { return {at_ + key_bytes_, value_bytes_}; }
   std::string_view bytes() const noexcept { return {at_, std::size_t{key_bytes_} + value_bytes_}; }
   KeyValue pair() const noexcept { return {key(), value()}; }
+  /// The first and the second eight bytes of the key, as integers that sort as the bytes do.
+  std::uint64_t high() const noexcept { return high_; }
+  std::uint64_t low() const noexcept { return low_; }
   bool has_key_of(const Entry& other) const noexcept {
     return high_ == other.high_ && low_ == other.low_ && key() == other.key();
   }

@@ -5,6 +5,7 @@
 
 #include "base/assert.hpp"
 #include "flotilla/encoding.hpp"
+#include "state/lmdb/mapped_pages.hpp"
 
 namespace flotilla::state::runs {
 
@@ -48,7 +49,7 @@ bool MergedRuns::seek(Position& position, std::string_view key) {
 }
 
 /// Moves the position to the last entry of the chunk before `chunk_key`. Returns false if the run has no such chunk.
-bool MergedRuns::load_previous_chunk(Position& position, std::string_view chunk_key) {
+[[gnu::noinline]] bool MergedRuns::load_previous_chunk(Position& position, std::string_view chunk_key) {
   KeyValue pair{chunk_key, {}};
   const bool has_later = move(MDB_SET_RANGE, pair);
   if (!move(has_later ? MDB_PREV : MDB_LAST, pair) || !load_chunk(position, pair)) return false;
@@ -58,11 +59,16 @@ bool MergedRuns::load_previous_chunk(Position& position, std::string_view chunk_
 
 bool MergedRuns::advance(Position& position) {
   if (is_backward_) return position.at-- > 0 || load_previous_chunk(position, position.chunk_key);
-  if (++position.at < position.chunk.size()) return true;
+  return ++position.at < position.chunk.size() || load_next_chunk(position);
+}
+
+[[gnu::noinline]] bool MergedRuns::load_next_chunk(Position& position) {
   // The cursor may be in another run by now, so it seeks the smallest key after that of this chunk.
   const Bytes above = Bytes(position.chunk_key) + '\0';
   KeyValue pair{above, {}};
-  return move(MDB_SET_RANGE, pair) && load_chunk(position, pair);
+  if (!move(MDB_SET_RANGE, pair)) return false;
+  prefetch(pair.second.data(), pair.second.size());  // the scan would otherwise wait for each cache line in turn
+  return load_chunk(position, pair);
 }
 
 void MergedRuns::start_at(std::span<const Run> runs, std::string_view key) {
@@ -106,7 +112,8 @@ void MergedRuns::sift_down(std::size_t at) {
   }
 }
 
-void MergedRuns::step() {
+// A merge calls this for each entry.
+[[gnu::flatten]] void MergedRuns::step() {
   FLOTILLA_ASSERT(!heap_.empty());
   Position& position = *heap_.front();
   if (advance(position)) {

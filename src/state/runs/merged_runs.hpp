@@ -53,6 +53,7 @@ class MergedRuns {
   bool load_chunk(Position& position, const KeyValue& pair);
   bool seek(Position& position, std::string_view key);
   bool load_previous_chunk(Position& position, std::string_view chunk_key);
+  bool load_next_chunk(Position& position);
   bool advance(Position& position);
   void make_heap();
   void sift_down(std::size_t at);

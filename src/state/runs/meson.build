@@ -1,1 +1,1 @@
-state_sources += files('entries.cpp', 'merged_runs.cpp', 'run_cursor.cpp', 'run_set.cpp')
+state_sources += files('entries.cpp', 'merged_runs.cpp', 'radix_sort.cpp', 'run_cursor.cpp', 'run_set.cpp')

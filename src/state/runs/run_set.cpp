@@ -39,6 +39,10 @@ void RunSet::write(std::string_view key, std::optional<std::string_view> value) 
   if (code_ == 0) code_ = write_(key, value);
 }
 
+void RunSet::write(const Changes& changes) {
+  for (const auto& [key, chunk] : changes) write(key, chunk);
+}
+
 Run& RunSet::run_of(std::uint64_t id) {
   const auto run = std::ranges::find(manifest_.runs, id, &Run::id);
   FLOTILLA_ASSERT(run != manifest_.runs.end());
@@ -58,21 +62,22 @@ bool RunSet::empty() const {
 }
 
 /// Returns whether both have the same key. If their values differ, it also records the conflict.
-bool RunSet::check_duplicate(const Entry& earlier, const Entry& entry) {
+inline bool RunSet::check_duplicate(const Entry& earlier, const Entry& entry) {
   if (!entry.has_key_of(earlier)) return false;
   if (!conflict_ && earlier.value() != entry.value()) conflict_.emplace(earlier.value(), entry.value());
   return true;
 }
 
-/// Stores the entries as new chunks at the end of a run.
-void RunSet::append(std::uint64_t id, std::span<const Entry> sorted) {
+/// Returns the writes that store the entries as new chunks at the end of a run.
+RunSet::Changes RunSet::append(std::uint64_t id, std::span<const Entry> sorted) {
+  Changes changes;
   std::vector<Entry> chunk;
   std::size_t bytes = 0;
   const auto store = [&] {
     Bytes key = chunk_bound(id, chunk.back().key());
     // Long keys are truncated, so several chunks could get the same key. A rising number keeps them apart and in order.
     if (chunk.back().key().size() > bound_bytes_max) key += ordered_number(++manifest_.last_number);
-    write(key, Chunk::encode(chunk));
+    changes.emplace_back(std::move(key), Chunk::encode(chunk));
     run_of(id).entries += chunk.size();
     chunk.clear();
     bytes = 0;
@@ -85,35 +90,42 @@ void RunSet::append(std::uint64_t id, std::span<const Entry> sorted) {
     bytes += more;
   }
   if (!chunk.empty()) store();
+  return changes;
 }
 
-void RunSet::take(std::span<const Run> runs, std::uint64_t count, Entries& taken) {
-  // The writes are collected first, because a write invalidates the cursor and its views. nullopt removes a chunk.
-  std::map<Bytes, std::optional<Bytes>> changes;
-  {
-    MergedRuns merged(pairs_, dbi_, code_);
-    Entry last;
-    for (merged.start_at(runs, {}); merged.current() != nullptr; merged.step()) {
-      const MergedRuns::Position& position = *merged.current();
-      // Duplicates are consumed even after the last entry, so that a later step cannot take the same key again.
-      if (!check_duplicate(last, position.entry)) {
-        if (count-- == 0) break;
-        taken.add(position.entry.key(), position.entry.value());
-        last = position.entry;
-      }
-      if (position.at + 1 < position.chunk.size()) continue;
-      // This was the last entry of its chunk.
-      changes.emplace(position.chunk_key, std::nullopt);
-      run_of(position.run).entries -= position.chunk.size();
+/// Returns the writes that remove the lowest entries, in key order. `taken` gets views of the stored entries.
+RunSet::Changes RunSet::take(std::span<const Run> runs, std::uint64_t count, std::vector<Entry>& taken) {
+  Changes changes;
+  MergedRuns merged(pairs_, dbi_, code_);
+  Entry last;
+  for (merged.start_at(runs, {}); merged.current() != nullptr; merged.step()) {
+    const MergedRuns::Position& position = *merged.current();
+    // Duplicates are consumed even after the last entry, so that a later step cannot take the same key again.
+    if (!check_duplicate(last, position.entry)) {
+      if (count-- == 0) break;
+      taken.push_back(position.entry);
+      last = position.entry;
     }
-    if (code_ != 0) return;
-    // Each run that has entries left may have a partly consumed chunk.
-    for (const MergedRuns::Position& position : merged.remaining()) {
-      if (position.at > 0) changes.emplace(position.chunk_key, chunk_without(position.chunk, 0, position.at));
-      run_of(position.run).entries -= position.at;
-    }
+    if (position.at + 1 < position.chunk.size()) continue;
+    // This was the last entry of its chunk.
+    changes.emplace_back(position.chunk_key, std::nullopt);
+    run_of(position.run).entries -= position.chunk.size();
   }
-  for (const auto& [key, chunk] : changes) write(key, chunk);
+  if (code_ != 0) return {};
+  // Each run that has entries left may have a partly consumed chunk.
+  for (const MergedRuns::Position& position : merged.remaining()) {
+    if (position.at > 0) changes.emplace_back(position.chunk_key, chunk_without(position.chunk, 0, position.at));
+    run_of(position.run).entries -= position.at;
+  }
+  std::ranges::sort(changes, {}, &Changes::value_type::first);
+  return changes;
+}
+
+void RunSet::take(std::uint64_t count, Entries& taken) {
+  std::vector<Entry> stored;
+  const Changes removals = take(std::vector(manifest_.runs), count, stored);
+  for (const Entry& entry : stored) taken.add(entry.key(), entry.value());
+  write(removals);
 }
 
 void RunSet::begin_merges(std::size_t fan_in) {
@@ -139,18 +151,21 @@ void RunSet::add(std::span<const Entry> sorted, std::size_t fan_in) {
   if (sorted.empty()) return;
   FLOTILLA_ASSERT(!(sorted.back() < sorted.front()));
   manifest_.runs.push_back({++manifest_.last_number});
-  append(manifest_.runs.back().id, sorted);
+  write(append(manifest_.runs.back().id, sorted));
   begin_merges(fan_in);
   for (Run& run : manifest_.runs) {
     const std::vector<Run> inputs = inputs_of(run.id);
     if (inputs.empty()) continue;
     run.credit += 2 * sorted.size();
     if (run.credit < merged_entries_min * fan_in) continue;
-    Entries moved;
+    std::vector<Entry> moved;
+    moved.reserve(2 * sorted.size() + merged_entries_min * fan_in);
     const std::uint64_t credit = std::exchange(run.credit, 0);
-    take(inputs, credit, moved);
+    const Changes removals = take(inputs, credit, moved);
     FLOTILLA_ASSERT(moved.size() <= credit);
-    append(run.id, moved.all());
+    const Changes additions = append(run.id, moved);
+    write(removals);
+    write(additions);
   }
 }
 

@@ -52,7 +52,7 @@ class RunSet {
   /// Removes the entry with this key, but if `value` is given, only if it has that value. Returns whether it did.
   bool remove(std::string_view key, std::optional<std::string_view> value);
   /// Moves up to `count` of the lowest entries to `taken`, in order.
-  void take(std::uint64_t count, Entries& taken) { take(std::vector(manifest_.runs), count, taken); }
+  void take(std::uint64_t count, Entries& taken);
   bool empty() const;
   /// When entries with the same key meet, only the first is kept. This returns the values of the first two such entries
   /// that differed, which means that a unique index has a duplicate.
@@ -61,12 +61,16 @@ class RunSet {
   [[nodiscard]] int finish();
 
  private:
+  /// Writes that are made later, because the first one invalidates all views of stored chunks. nullopt removes a chunk.
+  using Changes = std::vector<std::pair<Bytes, std::optional<Bytes>>>;
+
   void write(std::string_view key, std::optional<std::string_view> value);
+  void write(const Changes& changes);
   Run& run_of(std::uint64_t id);
   std::vector<Run> inputs_of(std::uint64_t id) const;
   bool check_duplicate(const Entry& earlier, const Entry& entry);
-  void append(std::uint64_t id, std::span<const Entry> sorted);
-  void take(std::span<const Run> runs, std::uint64_t count, Entries& taken);
+  Changes append(std::uint64_t id, std::span<const Entry> sorted);
+  Changes take(std::span<const Run> runs, std::uint64_t count, std::vector<Entry>& taken);
   void begin_merges(std::size_t fan_in);
   void drop_empty_runs();
 
