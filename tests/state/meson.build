@@ -7,6 +7,7 @@ test('state', beside, args: [state_tests, sanitized ? '1' : '3'],
 # Apart from the others, because it tolerates one leak of LMDB's.
 test('views', executable('test_views', 'txn/read_ahead_test.cpp', 'txn/views_test.cpp', 'lmdb/writes_test.cpp', dependencies: [state_dep, test_dep]), suite: ['unit', 'asan'], timeout: 120)
 test('shapes', executable('test_shapes', 'lmdb/lopsided_test.cpp', 'lmdb/model_test.cpp',
+  'lmdb/table_cursor_test.cpp', 'runs/runs_test.cpp',
   dependencies: [state_dep, test_dep]), suite: ['unit', 'main'], timeout: 120)
 test('buffer', executable('test_buffer', 'buffer/gaps_test.cpp', 'buffer/twin_test.cpp', 'buffer/write_buffer_test.cpp',
   'lmdb/cold_pages_test.cpp', link_args: '-Wl,--wrap=madvise',

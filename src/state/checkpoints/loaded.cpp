@@ -12,6 +12,7 @@
 #include "state/checkpoints/new_checkpoint.hpp"
 #include "state/copies/content.hpp"
 #include "state/lmdb/lmdb.hpp"
+#include "state/lmdb/writes.hpp"
 #include "state/rows/failed_timers.hpp"
 #include "state/rows/rows.hpp"
 #include "state/rows/timers.hpp"
@@ -70,6 +71,7 @@ Result<Catalog> load_tables(MDB_txn* txn, const Rows& rows) {
     unsigned flags = 0;
     // Without flags, LMDB opens a table with those that it was created with.
     code = mdb_dbi_open(txn, name.c_str(), 0, &entry.dbi);
+    if (code == 0) code = use_own_comparison(txn, entry.dbi);
     if (code == 0) code = mdb_dbi_flags(txn, entry.dbi, &flags);
     if (code == MDB_NOTFOUND) return fail(Errc::damaged, fmt::format("table {} is recorded but missing", name));
     if (code != 0) return fail(lmdb::error_of(code, fmt::format("open table {}", name)));

@@ -17,11 +17,16 @@ namespace flotilla::state {
 using lmdb::to_val;
 using lmdb::to_view;
 
-/// A cursor at the position of one write.
+/// A cursor at the position of one write. It is closed afterwards, unless its path is known to be still right.
 class TableWriter::Position {
  public:
-  Position(const TableWriter& table, const Write& write, lmdb::CursorOwner cursor = nullptr)
-      : table_(table), write_(write), cursor_(std::move(cursor)), code_(search()) {}
+  Position(const TableWriter& table, const Write& write, TableCursor& cursor)
+      : table_(table), write_(write), cursor_(cursor), code_(search()) {}
+  Position(const Position&) = delete;
+  Position& operator=(const Position&) = delete;
+  ~Position() {
+    if (!keeps_cursor_) cursor_.close();
+  }
 
   /// 0 if the search has worked, even if it has found nothing.
   int code() const noexcept { return code_; }
@@ -49,12 +54,12 @@ class TableWriter::Position {
     return 0;
   }
 
-  /// Like write(). If the shape of the tree stays the same, the path of the cursor is still right, and `kept` gets the
-  /// cursor.
-  int write(WriteObserver* observer, lmdb::CursorOwner& kept) {
+  /// Like write(). If the shape of the tree stays the same, the path of the cursor is still right, and it stays open.
+  int write_and_keep_cursor(WriteObserver* observer) {
     const std::uint64_t before = path().leaf_pages();
     const int code = write(observer);
-    if (code == 0 && !write_.removes && !table_.duplicates_ && path().leaf_pages() == before) kept = std::move(cursor_);
+    keeps_cursor_ = code == 0 && !write_.removes && !table_.duplicates_ && path().leaf_pages() == before;
+    if (!exists_) cursor_.inserted();
     return code;
   }
 
@@ -62,11 +67,12 @@ class TableWriter::Position {
   CursorPath path() const noexcept { return {cursor_.get(), table_.page_bytes_, in_values_}; }
 
   int search() {
-    if (const int code = lmdb::ensure_cursor(table_.txn_, table_.dbi_, cursor_); code != 0) return code;
+    if (const int code = cursor_.open(table_.txn_, table_.dbi_); code != 0) return code;
     MDB_cursor* const raw = cursor_.get();
     MDB_val key = to_val(write_.key);
     const bool wants_pair = table_.duplicates_ && write_.value;
-    int code = mdb_cursor_get(raw, &key, wants_pair ? nullptr : &present_, MDB_SET);
+    int code = table_.duplicates_ ? mdb_cursor_get(raw, &key, wants_pair ? nullptr : &present_, MDB_SET)
+                                  : cursor_.find(write_.key, present_);
     in_values_ = code == 0 && wants_pair;
     if (in_values_) {
       MDB_val value = present_ = to_val(*write_.value);
@@ -91,10 +97,11 @@ class TableWriter::Position {
 
   const TableWriter& table_;
   const Write& write_;
-  lmdb::CursorOwner cursor_;
+  TableCursor& cursor_;
   MDB_val present_{};
   bool in_values_ = false;
   bool exists_ = false;
+  bool keeps_cursor_ = false;
   const int code_;
 };
 
@@ -138,7 +145,7 @@ class TableWriter::Detour {
     for (;;) {
       if (const int code = table_.before_write(true); code != 0) return code;  // any step may be a removal
       std::optional<LopsidedPage> obstacle;
-      lmdb::CursorOwner cursor;
+      TableCursor cursor;
       const int made = table_.attempt(goal, observer, obstacle, cursor);
       if (!obstacle) return made;
       if (steps_left_-- == 0) return MDB_CORRUPTED;
@@ -153,7 +160,8 @@ class TableWriter::Detour {
     for (;;) {
       if (const int code = choose(obstacle, std::string(key), step); code != 0) return code;
       const Write write = step.write();
-      Position position(table_, write);
+      TableCursor cursor;
+      Position position(table_, write, cursor);
       if (position.code() != 0) return position.code();
       if (position.exists() != step.removes) return 0;  // a user has this key, so the next filler gets another one
       const auto lower = position.obstacle();
@@ -257,22 +265,23 @@ int TableWriter::create(MDB_txn* txn, const std::string& name, TableKind kind, M
 }
 
 /// Makes the write, unless it finds an obstacle.
-int TableWriter::attempt(const Write& wanted, WriteObserver* observer, std::optional<LopsidedPage>& obstacle,
-                         lmdb::CursorOwner& cursor) const {
-  Position position(*this, wanted, std::exchange(cursor, nullptr));
+[[gnu::flatten]] int TableWriter::attempt(const Write& wanted, WriteObserver* observer,
+                                          std::optional<LopsidedPage>& obstacle, TableCursor& cursor) const {
+  Position position(*this, wanted, cursor);
   if (position.code() != 0) return position.code();
   obstacle = position.obstacle();
   if (obstacle) return 0;
-  if (new_table_ == nullptr || wanted.key != new_table_->name) return position.write(observer, cursor);
-  return mdb_dbi_open(txn_, new_table_->name.c_str(), new_table_->flags, &new_table_->dbi);
+  if (new_table_ == nullptr || wanted.key != new_table_->name) return position.write_and_keep_cursor(observer);
+  const int code = mdb_dbi_open(txn_, new_table_->name.c_str(), new_table_->flags, &new_table_->dbi);
+  return code != 0 ? code : use_own_comparison(txn_, new_table_->dbi);
 }
 
 int TableWriter::write(const Write& wanted) const {
-  lmdb::CursorOwner cursor;
+  TableCursor cursor;
   return write(wanted, cursor);
 }
 
-int TableWriter::write(const Write& wanted, lmdb::CursorOwner& cursor) const {
+int TableWriter::write(const Write& wanted, TableCursor& cursor) const {
   if (const int code = before_write(wanted.removes); code != 0) return code;
   std::optional<LopsidedPage> obstacle;
   const int made = attempt(wanted, observer_, obstacle, cursor);
@@ -282,6 +291,12 @@ int TableWriter::write(const Write& wanted, lmdb::CursorOwner& cursor) const {
   } catch (const std::bad_alloc&) {
     return ENOMEM;  // a command must not catch it and go on, because fillers may be left
   }
+}
+
+int use_own_comparison(MDB_txn* txn, MDB_dbi dbi) noexcept {
+  return mdb_set_compare(txn, dbi, [](const MDB_val* left, const MDB_val* right) {
+    return compare_keys(to_view(*left), to_view(*right));
+  });
 }
 
 // A commit puts the free pages that it has loaded but not used back at the front of the list, and only that record can

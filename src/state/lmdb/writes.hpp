@@ -17,6 +17,7 @@
 #include "state/lmdb/changed_pages.hpp"
 #include "state/lmdb/lmdb.hpp"
 #include "state/lmdb/splits.hpp"
+#include "state/lmdb/table_cursor.hpp"
 
 namespace flotilla::state {
 
@@ -58,9 +59,9 @@ class TableWriter {
   /// Removes one pair, or returns MDB_NOTFOUND. Requires: the table has duplicates.
   int remove(std::string_view key, std::string_view value) const;
   int write(const PairWrite& wanted) const;
-  /// Searches from `cursor`, unless that is nullptr, and may leave it open for the next write. Requires: each write to
-  /// the table since it was opened has used it.
-  int write(const PairWrite& wanted, lmdb::CursorOwner& cursor) const;
+  /// Searches from `cursor`, if that is open, and may leave it open for the next write. Requires: each write to the
+  /// table since it was opened has used it.
+  int write(const PairWrite& wanted, TableCursor& cursor) const;
 
   /// Creates a table, which is a write to LMDB's list of tables. Requires: it does not exist.
   static int create(MDB_txn* txn, const std::string& name, TableKind kind, MDB_dbi& dbi);
@@ -76,7 +77,7 @@ class TableWriter {
   class Detour;
   int before_write(bool removes) const { return pages_ == nullptr ? 0 : pages_->before_write(txn_, removes); }
   int attempt(const Write& wanted, WriteObserver* observer, std::optional<LopsidedPage>& obstacle,
-              lmdb::CursorOwner& cursor) const;
+              TableCursor& cursor) const;
 
   MDB_txn* txn_;
   MDB_dbi dbi_;
@@ -86,6 +87,10 @@ class TableWriter {
   ChangedPages* pages_;
   const NewTable* new_table_ = nullptr;  ///< a put of its name creates it
 };
+
+/// Lets LMDB compare the keys of this table with compare_keys(), which has the order of its own function, and is faster.
+/// Call it right after opening the table. Returns LMDB's code.
+[[nodiscard]] int use_own_comparison(MDB_txn* txn, MDB_dbi dbi) noexcept;
 
 /// Commits, or returns false if LMDB *refuses* the commit because it has split a page of its own list of free pages
 /// wrongly. Nothing has taken effect then. Make the same writes in a new transaction, and pass the number of refusals

@@ -37,22 +37,25 @@ class DirectTxn::Recorder : private WriteObserver {
   bool has_replaced_ = false;
 };
 
-lmdb::CursorOwner& DirectTxn::cursor_of(MDB_dbi dbi) noexcept {
+TableCursor& DirectTxn::cursor_of(MDB_dbi dbi) noexcept {
   CachedCursor& cached = cursors_[dbi % cursors_.size()];
-  if (std::exchange(cached.dbi, dbi) != dbi) cached.cursor.reset();
+  if (std::exchange(cached.dbi, dbi) != dbi) cached.cursor.close();
   return cached.cursor;
 }
 
-int DirectTxn::get(MDB_dbi dbi, std::string_view key, std::string_view& value) {
-  lmdb::CursorOwner& cursor = cursor_of(dbi);
-  if (!cursor) {
+void DirectTxn::close_cursors() noexcept {
+  for (CachedCursor& cached : cursors_) cached.cursor.close();
+}
+
+[[gnu::flatten]] int DirectTxn::get(MDB_dbi dbi, std::string_view key, std::string_view& value) {
+  TableCursor& cursor = cursor_of(dbi);
+  if (cursor.get() == nullptr) {
     LmdbPairs pairs(txn_.get());
     if (pairs.kind(dbi) != TableKind::plain) return pairs.get(dbi, key, value);
-    if (const int code = lmdb::ensure_cursor(txn_.get(), dbi, cursor); code != 0) return code;
+    if (const int code = cursor.open(txn_.get(), dbi); code != 0) return code;
   }
-  MDB_val wanted = lmdb::to_val(key);
   MDB_val found{};
-  const int code = mdb_cursor_get(cursor.get(), &wanted, &found, MDB_SET);
+  const int code = cursor.find(key, found);
   value = lmdb::to_view(found);
   return code;
 }
@@ -81,7 +84,7 @@ int DirectTxn::clear(MDB_dbi dbi, TableKind kind) {
   };
   std::uint64_t pairs = 0;
   if (count(dbi, pairs) != 0 || pairs > cleared_pairs_max || each(dbi, {}, record) != 0) undo_.discard();
-  cursor_of(dbi).reset();
+  cursor_of(dbi).close();
   return mdb_drop(txn_.get(), dbi, 0);
 }
 
@@ -102,7 +105,7 @@ bool DirectTxn::undo() {
 }
 
 int DirectTxn::try_commit(unsigned refusals) {
-  cursors_ = {};
+  close_cursors();
   return pages_.after_commit(try_commit_writes(txn_, reserved_, refusals));
 }
 
@@ -117,7 +120,7 @@ int DirectTxn::restart() {
 
 void DirectTxn::end() noexcept {
   undo_.discard();
-  cursors_ = {};
+  close_cursors();
   txn_.abort();
   pages_.end_transaction();
 }

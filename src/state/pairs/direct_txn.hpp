@@ -42,10 +42,11 @@ class DirectTxn final : public BatchTxn {
  private:
   struct CachedCursor {
     MDB_dbi dbi = 0;
-    lmdb::CursorOwner cursor;
+    TableCursor cursor;
   };
   class Recorder;
-  lmdb::CursorOwner& cursor_of(MDB_dbi dbi) noexcept;
+  TableCursor& cursor_of(MDB_dbi dbi) noexcept;
+  void close_cursors() noexcept;
 
   MDB_env* const env_;
   const MDB_dbi reserved_;

@@ -29,7 +29,7 @@ class UndoRecord {
   bool is_complete() const noexcept { return is_complete_; }
 
   /// Adds the removal of a new pair, or the put of an old one.
-  void add(MDB_dbi dbi, TableKind kind, bool removes, const KeyValue& pair) noexcept {
+  [[gnu::flatten]] void add(MDB_dbi dbi, TableKind kind, bool removes, const KeyValue& pair) noexcept {
     const std::string_view value = removes && kind == TableKind::plain ? std::string_view() : pair.second;
     if (bytes_.size() + steps_.size() * sizeof(Step) + value.size() > bytes_max) discard();
     if (!is_complete_) return;
