@@ -194,7 +194,8 @@ IndexKeys OpenTable::search_keys(std::string_view key) const {
 
 bool OpenTable::write(std::string_view key, std::optional<std::string_view> row, IndexKeys before,
                       IndexKeys after) const {
-  state::check_enforced(*TableAccess::command_of(rows_), name_, !row);
+  WriteTxnState& command = *TableAccess::command_of(rows_);
+  state::check_enforced(command, name_, !row);
   if (has_rules_) return state::RuleEnforcer(*this).write(key, row, std::move(before), std::move(after));
   WriteTable table = TableAccess::unguarded(rows_);
   const auto write_row = [&] {
@@ -203,20 +204,19 @@ bool OpenTable::write(std::string_view key, std::optional<std::string_view> row,
       state::TableCopy(rows_, known_->stored.step->name).write(key, row);
     return row ? (table.put(key, *row), true) : table.remove(key);
   };
+  if (before.empty() && after.empty()) return write_row();
   sort_distinct(before);
   sort_distinct(after);
   if (before == after) return write_row();
 
-  const StoredTable& stored = known().stored;
+  const StoredTable& stored = known_->stored;
   // RuleEnforcer has taken out the rule keys.
   FLOTILLA_ASSERT(before.empty() || before.back().first < stored.indexes.size());
   FLOTILLA_ASSERT(after.empty() || after.back().first < stored.indexes.size());
-  const auto index_at = [&](std::size_t at) {
-    return TableAccess::unguarded(TableAccess::beside(rows_, known_->index_tables[at]));
-  };
+  const auto index_at = [&](std::size_t at) { return TableAccess::unguarded(command, known_->index_tables[at]); };
   const auto text_of = [&](std::string_view one) { return state::key_text(stored.key_type, one); };
   state::UniqueClaims* const claims = state::UniqueClaims::current();
-  IndexKeys removed = only_in(before, after);
+  IndexKeys removed = before.empty() ? IndexKeys() : only_in(before, after);
   IndexKeys added = before.empty() ? std::move(after) : only_in(after, before);
   // All new keys are checked before the first write, so that a refusal changes nothing.
   for (const auto& [at, index_key] : added) {
@@ -238,13 +238,14 @@ bool OpenTable::write(std::string_view key, std::optional<std::string_view> row,
     if (auto build = build_of(*this, index); !build || !build->remove(entry.first, entry.second)) lacks_entry(at, key);
   }
   for (auto& [at, index_key] : added) {
-    const auto entry = state::index_entry(stored.indexes[at].is_unique, std::move(index_key), key);
     WriteTable index = index_at(at);
     if (claims != nullptr && stored.indexes[at].is_unique) {
+      const auto entry = state::index_entry(true, std::move(index_key), key);
       claims->add(index, entry,
                   [self = *this, &stored, at = at, index, entry] { require_free(self, stored, at, index, entry); });
     } else {
-      index.put(entry.first, entry.second);
+      const state::IndexEntry entry(stored.indexes[at].is_unique, index_key, key);
+      index.put(entry.key, entry.value);
     }
   }
   return existed;

@@ -28,6 +28,11 @@ struct TableAccess {
   static WriteTable unguarded(const Table& table) {
     return {&table.txn(), true, table.use_, WriteTxnState::unguarded(table.handle_), table.kind_};
   }
+  /// Opens a plain table of the running command with such a handle.
+  static WriteTable unguarded(WriteTxnState& command, std::string_view name) {
+    const unsigned handle = WriteTxnState::unguarded(command.open_table(name, TableKind::plain));
+    return {&command, true, running_command.number, handle, TableKind::plain};
+  }
   /// These return a table of sorted runs so that reads yield its entries, or its stored chunks. Both are only for
   /// reading.
   static Table as_runs(Table table) { return table.handle_ |= TxnState::runs_bit, table; }

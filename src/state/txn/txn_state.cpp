@@ -41,7 +41,7 @@ void TxnState::report_runs() const noexcept {
   }
 }
 
-void TxnState::fault(int code, std::string_view doing) {
+[[gnu::noinline]] void TxnState::fault(int code, std::string_view doing) {
   FLOTILLA_ASSERT(code != 0);
   if (fault_) return;
   fault_ = state::lmdb::error_of(code, doing);

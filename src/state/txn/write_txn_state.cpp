@@ -309,7 +309,7 @@ tl::unexpected<Error> WriteTxnState::misused(Errc code, std::string message) {
   return fail(std::move(error));
 }
 
-tl::unexpected<Error> WriteTxnState::failed(int code, std::string_view doing) {
+[[gnu::noinline]] tl::unexpected<Error> WriteTxnState::failed(int code, std::string_view doing) {
   fault(code, doing);
   return fail(*fault_);
 }
@@ -321,16 +321,13 @@ unsigned WriteTxnState::refuse(const Error& why) {
 }
 
 unsigned WriteTxnState::open_table(std::string_view name, TableKind kind) {
+  const bool may_write = caller_.empty() || permit(Permission::Kind::write, name);
+  if (!may_write && !permit(Permission::Kind::read, name)) return refuse(permit(Permission::Kind::write, name).error());
   const state::StoredSchema* const schema = catalog_->schema.get();
-  bool is_guarded = schema != nullptr && (schema->owner_of(name) != nullptr ||
-                                          (schema->moved_to(name) != nullptr && program_.voters->are_all_upgraded()));
-  if (!caller_.empty() && !permit(Permission::Kind::write, name)) {
-    if (!permit(Permission::Kind::read, name)) return refuse(permit(Permission::Kind::write, name).error());
-    is_guarded = true;
-  }
+  const bool has_moved = schema != nullptr && schema->moved_to(name) != nullptr && program_.voters->are_all_upgraded();
   const unsigned handle = open_any_table(name, kind);
   if (query() != nullptr) report_opened(handle, name);
-  return handle | (is_guarded ? guarded_bit : 0);
+  return handle | (may_write && !has_moved ? 0 : guarded_bit);
 }
 
 /// TableAccess may change the flags of a handle, so each form gets the name.
@@ -351,6 +348,7 @@ Result<void> WriteTxnState::create(unsigned handle) {
 // The catalog is copied, because read transactions share it, and because this batch may abort.
 state::Catalog& WriteTxnState::staged() {
   has_staged_ = true;
+  cached_handles_ = {};
   if (staged_ == nullptr) catalog_ = staged_ = std::make_shared<state::Catalog>(*catalog_);
   return *staged_;
 }
@@ -397,13 +395,24 @@ Result<void> WriteTxnState::retire_indexes() {
   return {};
 }
 
+/// Commands open their tables again and again, and each write opens its indexes. So this caches what the catalog says.
 unsigned WriteTxnState::open_any_table(std::string_view name, TableKind kind) {
-  if (const auto at = catalog_->find(name); at != catalog_->end()) {
-    if (at->second.kind != kind) return refuse(other_kind(name, at->second.kind));
-    table_hashes_.at(at->second.dbi) = state::WrittenHash::table(name, kind);
-    opened_.at(at->second.dbi) = &*at;
-    return at->second.dbi | (catalog_->schema && catalog_->schema->has_runs(name) ? runs_bit : 0);
-  }
+  const std::uint64_t hash = state::WrittenHash::table(name, kind);
+  CachedHandle& cached = cached_handles_[hash % cached_handles_.size()];
+  if (cached.table != nullptr && cached.table->first == name && cached.table->second.kind == kind) return cached.handle;
+  const state::StoredSchema* const schema = catalog_->schema.get();
+  const bool is_guarded = schema != nullptr && schema->owner_of(name) != nullptr;
+  const unsigned flags = is_guarded ? guarded_bit : 0;
+  const auto at = catalog_->find(name);
+  if (at == catalog_->end()) return open_missing_table(name, kind) | flags;
+  if (at->second.kind != kind) return refuse(other_kind(name, at->second.kind));
+  table_hashes_.at(at->second.dbi) = hash;
+  opened_.at(at->second.dbi) = &*at;
+  cached = {&*at, at->second.dbi | flags | (schema != nullptr && schema->has_runs(name) ? runs_bit : 0)};
+  return cached.handle;
+}
+
+unsigned WriteTxnState::open_missing_table(std::string_view name, TableKind kind) {
   if (!state::is_table_name(name)) {
     return refuse({Errc::invalid_argument,
                    fmt::format("a table name has 1 to {} bytes, none of them zero, and does not begin with \"__\"",
@@ -448,15 +457,22 @@ Result<void> WriteTxnState::check(unsigned handle, std::string_view key) {
                                                      key_bytes_max, key.size()));
 }
 
-Result<void> WriteTxnState::check(unsigned handle, TableKind kind, std::string_view key, std::string_view value) {
+bool WriteTxnState::is_allowed(unsigned handle, TableKind kind, std::string_view key,
+                               std::string_view value) const noexcept {
+  static_assert((refused & guarded_bit) != 0);
+  return !fault_ && (handle & guarded_bit) == 0 && key_fits(key) &&
+         (kind == TableKind::plain ? value.size() <= value_bytes_max : duplicate_fits(value));
+}
+
+[[gnu::noinline]] Result<void> WriteTxnState::check(unsigned handle, TableKind kind, std::string_view key,
+                                                    std::string_view value) {
+  if (is_allowed(handle, kind, key, value)) return {};
   if (auto checked = check(handle, key); !checked) return checked;
   if (kind == TableKind::sorted_duplicates) {
-    if (duplicate_fits(value)) return {};
     return misused(Errc::invalid_argument,
                    fmt::format("a value in table {}, which has sorted duplicates, has 1 to {} bytes, not {}",
                                name_of(handle), duplicate_bytes_max, value.size()));
   }
-  if (value.size() <= value_bytes_max) return {};
   return misused(Errc::invalid_argument, fmt::format("a value in table {} has at most {} bytes, not {}",
                                                      name_of(handle), value_bytes_max, value.size()));
 }
@@ -469,7 +485,7 @@ Result<MDB_dbi> WriteTxnState::ensure(unsigned handle) {
   return make_table(missing_[position]);
 }
 
-Result<MDB_dbi> WriteTxnState::make_table(Missing& missing) {
+[[gnu::noinline]] Result<MDB_dbi> WriteTxnState::make_table(Missing& missing) {
   FLOTILLA_ASSERT(missing.dbi == 0);
   FLOTILLA_ASSERT(!catalog_->contains(missing.name));
   if (catalog_->size() >= tables_max) {
@@ -511,8 +527,10 @@ void WriteTxnState::detoured(MDB_dbi dbi, std::string_view key, std::size_t valu
   kept_.changed(dbi, key, value_bytes);
 }
 
-Result<void> WriteTxnState::put(unsigned handle, TableKind kind, std::string_view key, std::string_view value) {
-  if (auto checked = check(handle, kind, key, value); !checked) return checked;
+// Most of the calls within this function would take longer than their work. What is rare is marked as `noinline`.
+[[gnu::flatten]] Result<void> WriteTxnState::put(unsigned handle, TableKind kind, std::string_view key,
+                                                 std::string_view value) {
+  if (!is_allowed(handle, kind, key, value)) return check(handle, kind, key, value);
   const auto dbi = ensure(handle);
   if (!dbi) return fail(dbi.error());
   before_write();

@@ -184,7 +184,12 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
     TableKind kind;
     MDB_dbi dbi;  ///< 0 until a write creates the table
   };
+  struct CachedHandle {
+    const state::Catalog::value_type* table = nullptr;
+    unsigned handle = 0;
+  };
   unsigned open_any_table(std::string_view name, TableKind kind);
+  unsigned open_missing_table(std::string_view name, TableKind kind);
   void report_opened(unsigned handle, std::string_view name);
   /// Whether the caller lets the running command use this table.
   Result<void> permit(Permission::Kind use, std::string_view table) const;
@@ -196,6 +201,8 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   /// For error messages. Takes time in proportion to the number of tables.
   std::string_view name_of(unsigned handle) const;
   Result<void> check(unsigned handle, std::string_view key);
+  bool is_allowed(unsigned handle, TableKind kind, std::string_view key, std::string_view value) const noexcept;
+  /// Returns why the pair is not allowed.
   Result<void> check(unsigned handle, TableKind kind, std::string_view key, std::string_view value);
   Result<MDB_dbi> ensure(unsigned handle);
   /// For log-structured indexes. An entry that is added must not exist.
@@ -236,6 +243,8 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   std::array<std::uint64_t, tables_max + 3> table_hashes_;  ///< of the tables that commands have opened, by handle
   /// The same tables. They point into `staged_`, or into the catalog that the database has until the commit.
   std::array<const state::Catalog::value_type*, tables_max + 3> opened_;
+  /// Indexed by the hash of a table's name. Each change of the catalog clears them.
+  std::array<CachedHandle, 128> cached_handles_;
   // All of the running command:
   std::vector<Missing> missing_;
   std::map<std::string, unsigned, std::less<>> missing_positions_;

@@ -47,13 +47,17 @@ void EffectRecorder::clear() noexcept {
   is_complete_ = true;
 }
 
-char* EffectRecorder::extend(std::size_t bytes) noexcept {
-  if (size_ + bytes > bytes_max_) is_complete_ = false;
+[[gnu::noinline]] void EffectRecorder::grow(std::size_t bytes) noexcept {
   try {
-    if (is_complete_ && size_ + bytes > memory_.size()) memory_.resize(size_ + bytes + 4096);
+    memory_.resize(size_ + bytes + 4096);
   } catch (const std::bad_alloc&) {
     is_complete_ = false;
   }
+}
+
+char* EffectRecorder::extend(std::size_t bytes) noexcept {
+  if (size_ + bytes > bytes_max_) is_complete_ = false;
+  if (is_complete_ && size_ + bytes > memory_.size()) grow(bytes);
   if (!is_complete_) return nullptr;
   size_ += bytes;
   return memory_.data() + size_ - bytes;
@@ -65,7 +69,7 @@ void EffectRecorder::begin_entry() noexcept {
   extend(record_head_bytes);
 }
 
-void EffectRecorder::add(EffectOp::Kind kind, std::string_view key, std::string_view value) noexcept {
+[[gnu::flatten]] void EffectRecorder::add(EffectOp::Kind kind, std::string_view key, std::string_view value) noexcept {
   char* const to = extend(op_head_bytes + key.size() + value.size());
   if (to == nullptr) return;
   Memory memory(to);
@@ -82,7 +86,7 @@ void EffectRecorder::add_all(std::string_view ops) noexcept {
   selected_at_ = 0;
 }
 
-void EffectRecorder::select(std::string_view table, TableKind kind) noexcept {
+[[gnu::flatten]] void EffectRecorder::select(std::string_view table, TableKind kind) noexcept {
   const auto byte = static_cast<char>(kind);
   if (selected_at_ != 0 && memory_[selected_at_ - 1] == byte &&
       std::string_view(memory_.data() + selected_at_, selected_bytes_) == table)

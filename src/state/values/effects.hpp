@@ -80,6 +80,7 @@ class EffectRecorder {
   std::optional<std::string_view> records() const noexcept;
 
  private:
+  void grow(std::size_t bytes) noexcept;
   char* extend(std::size_t bytes) noexcept;
 
   std::string memory_;

@@ -56,8 +56,8 @@ class EventSpan {
 
 class EventList {
  public:
-  void add(Index index, std::uint64_t time, Write::Operation operation, std::string_view table, std::string_view key,
-           std::string_view value) {
+  [[gnu::noinline]] void add(Index index, std::uint64_t time, Write::Operation operation, std::string_view table,
+                             std::string_view key, std::string_view value) {
     // Most commands write to one table several times.
     const bool same = !items_.empty() && table == table_of(items_.back());
     const std::size_t table_at = same ? items_.back().table_at : bytes_.size();

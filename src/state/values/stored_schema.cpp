@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/assert.hpp"
 #include "base/codec.hpp"
 #include "base/declarations.hpp"
 #include "flotilla/encoding.hpp"
@@ -214,6 +215,16 @@ std::pair<Bytes, Bytes> index_entry(bool is_unique, Bytes index_key, std::string
   Bytes length;
   Encoder(length).u16(static_cast<std::uint16_t>(row_key.size()));
   return {std::move(index_key.append(row_key)), std::move(length)};
+}
+
+IndexEntry::IndexEntry(bool is_unique, std::string_view index_key, std::string_view row_key)
+    : key(index_key), value(row_key) {
+  if (is_unique) return;
+  key = {bytes_.data(), index_key.size() + row_key.size()};
+  FLOTILLA_ASSERT(key.size() <= key_bytes_max);
+  value = {bytes_.data() + key.size(), sizeof(std::uint16_t)};
+  Memory memory(bytes_.data());
+  BasicEncoder(memory).raw(index_key).raw(row_key).u16(static_cast<std::uint16_t>(row_key.size()));
 }
 
 std::string_view row_key_of_entry(bool is_unique, std::string_view key, std::string_view value) {

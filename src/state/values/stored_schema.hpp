@@ -1,6 +1,7 @@
 // The stored schema: what the database knows about its declared tables (FORMAT.md#schema-rows).
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -16,6 +17,7 @@
 
 #include "flotilla/detail/declaration.hpp"
 #include "flotilla/status.hpp"
+#include "flotilla/txn.hpp"
 #include "flotilla/types.hpp"
 #include "state/values/logged_findings.hpp"
 
@@ -265,6 +267,19 @@ std::string moved_text(std::string_view from, std::string_view to);
 
 /// Returns the pair that a row has in an index, given its index key (FORMAT.md#rows-and-indexes).
 std::pair<Bytes, Bytes> index_entry(bool is_unique, Bytes index_key, std::string_view row_key);
+/// The same pair, without an allocation. It may refer to both keys. Requires: the key of the pair has at most key_bytes_max bytes.
+class IndexEntry {
+ public:
+  IndexEntry(bool is_unique, std::string_view index_key, std::string_view row_key);
+  IndexEntry(const IndexEntry&) = delete;
+  IndexEntry& operator=(const IndexEntry&) = delete;
+
+  std::string_view key;
+  std::string_view value;
+
+ private:
+  std::array<char, key_bytes_max + sizeof(std::uint16_t)> bytes_;
+};
 /// Returns the key of the row in such a pair; empty if the pair is malformed.
 std::string_view row_key_of_entry(bool is_unique, std::string_view key, std::string_view value);
 

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "state/support.hpp"
+#include "state/txn/write_txn_state.hpp"
 
 using namespace state_test;
 
@@ -480,6 +481,40 @@ TEST_CASE("a command that would create table 1,001 fails, and no other command i
   CHECK(rig.read().tables().size() == flotilla::tables_max);
   CHECK(rig.table("t999")->get("k") == "w");
   CHECK(rig.command("put", {"more", "k", "w"}).error() == Errc::too_many_tables);
+}
+
+TEST_CASE("a table that a transaction opens again is never confused with another name or kind") {
+  Rig rig;
+  constexpr int count = 900;  // many more than a transaction caches
+  REQUIRE(rig.run([](WriteTxn& txn) -> Result<Bytes> {
+    for (int i = 0; i < count; ++i) txn.table(std::to_string(i)).put("name", std::to_string(i));
+    return Bytes();
+  }));
+  int wrong_names = 0, wrong_kinds = 0;
+  const auto refused = rig.run([&](WriteTxn& txn) -> Result<Bytes> {
+    for (int i = 0; i < count; ++i) {
+      wrong_names += txn.table(std::to_string(i)).get("name") != std::to_string(i);
+      wrong_kinds += txn.duplicates_table(std::to_string(i)).exists();
+    }
+    return Bytes();
+  });
+  CHECK(refused.error() == Errc::invalid_argument);
+  CHECK(wrong_names == 0);
+  CHECK(wrong_kinds == 0);
+}
+
+TEST_CASE("the stored schema guards a table at once, also if the transaction has opened it before") {
+  Rig rig;
+  REQUIRE(rig.command("put", {"t", "k", "v"}));
+  const auto refused = rig.run([](WriteTxn& txn) -> Result<Bytes> {
+    CHECK(txn.table("t").put("k", "before"));
+    CHECK(flotilla::detail::running_command.state->store_schema(
+        "t", {.phase = flotilla::state::StoredTable::Phase::recorded}));
+    txn.table("t").put("k", "after");
+    return Bytes();
+  });
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error().message().find("belongs to the stored schema") != std::string::npos);
 }
 
 TEST_CASE("cursors can be moved, and destroying one does not affect the others") {
