@@ -97,10 +97,11 @@ void ValueWriter::integer(std::int64_t value) {
 // msgpack-c writes the same bytes. But it collects them one by one, and the processor stalls when it then copies them as a word.
 [[gnu::flatten]] void ValueWriter::natural(std::uint64_t value) {
   if (value < few_pairs) return bytes_.number(value, 1);
-  if (value > UINT32_MAX) return bytes_.number(natural_64, 1), bytes_.number(value, 8);
-  const unsigned width = (value > UINT8_MAX ? 1 : 0) + (value > UINT16_MAX ? 1 : 0);
-  const std::size_t bytes = std::size_t{1} << width;
-  bytes_.number(std::uint64_t{natural_8 + width} << 8 * bytes | value, 1 + bytes);
+  if (value <= UINT8_MAX) return bytes_.number(std::uint64_t{natural_8} << 8 | value, 2);
+  if (value <= UINT16_MAX) return bytes_.number(std::uint64_t{natural_8 + 1} << 16 | value, 3);
+  if (value <= UINT32_MAX) return bytes_.number(std::uint64_t{natural_8 + 2} << 32 | value, 5);
+  bytes_.number(natural_64, 1);
+  bytes_.number(value, 8);
 }
 void ValueWriter::number(float value) {
   pack_number<std::uint32_t>(bytes_, float_32, value);
@@ -124,7 +125,7 @@ void ValueWriter::map(std::size_t size) {
 // msgpack-c has a decoder, too. But it first makes a tree of all values, which needs up to 24 times the memory of the bytes.
 
 /// Reads a number with its highest byte first. Requires: it has 1 to 8 bytes, and so many are left.
-[[gnu::always_inline]] inline std::uint64_t ValueReader::take(std::size_t bytes) {
+std::uint64_t ValueReader::take(std::size_t bytes) {
   std::uint64_t value = 0;
   if (rest_.size() >= sizeof value) {
     std::memcpy(&value, rest_.data(), sizeof value);
@@ -179,20 +180,23 @@ bool ValueReader::integer(std::int64_t& value) {
   return true;
 }
 
-bool ValueReader::natural(std::uint64_t& value) {
+[[gnu::flatten]] bool ValueReader::natural(std::uint64_t& value) {
+  // With a constant size in each case, the next value need not wait for this one.
+  const auto read = [&](std::size_t bytes) {
+    if (rest_.size() < 1 + bytes) return false;
+    rest_.remove_prefix(1);
+    value = take(bytes);
+    return true;
+  };
   const auto type = rest_.empty() ? nil : static_cast<unsigned char>(rest_[0]);
   if (type < few_pairs) {
     value = type;
     rest_.remove_prefix(1);
     return true;
   }
-  if (type >= natural_8 && type <= natural_64) {
-    const std::size_t bytes = integer_bytes(type);
-    if (rest_.size() < 1 + bytes) return false;
-    rest_.remove_prefix(1);
-    value = take(bytes);
-    return true;
-  }
+  if (type == natural_8 + 1) return read(2);
+  if (type == natural_8 + 2) return read(4);
+  if (type == natural_64) return read(8);
   const std::string_view before = rest_;
   std::int64_t wide = 0;
   if (!integer(wide)) return false;

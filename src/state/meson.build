@@ -3,7 +3,6 @@ foreach folder : ['values', 'access', 'lmdb', 'pairs', 'buffer', 'rows', 'runs',
   'compatibility', 'tables', 'migration', 'apply', 'checkpoints']
   subdir(folder)
 endforeach
-state_sources += files('values/digest.cpp')  # it must be the last; see there
 state_lib = static_library('state', state_sources, override_options: large_units[state_sources.length()],
   dependencies: [encoding_dep, files_dep, raft_dep, lmdb_dep, xxhash_dep])
 state_dep = declare_dependency(link_with: state_lib, dependencies: [encoding_dep, files_dep, raft_dep, lmdb_dep, xxhash_dep])

@@ -22,6 +22,12 @@
 
 namespace flotilla::state {
 
+/// Returns what a pair adds to the checksum of its table.
+inline std::uint64_t checksum_of(const HashedPair& pair) noexcept {
+  const std::uint64_t parts[] = {pair.key, pair.value};
+  return XXH3_64bits(parts, sizeof parts);
+}
+
 /// The keys of one table that an IncrementalScrub has passed, and what writes have done to them since. Thread: apply.
 struct PassedKeys {
   MDB_dbi table = 0;              ///< 0: none

@@ -26,14 +26,13 @@ inline std::uint64_t next_digest(std::uint64_t previous, Index index, const Effe
 
 /// The hashes of a key and of its value. The checksums of tables use them too.
 struct HashedPair {
-  HashedPair(std::string_view key_bytes = {}, std::string_view value_bytes = {}) noexcept;
+  HashedPair(std::string_view key_bytes = {}, std::string_view value_bytes = {}) noexcept
+      : key(XXH3_64bits(key_bytes.data(), key_bytes.size())),
+        value(XXH3_64bits(value_bytes.data(), value_bytes.size())) {}
 
   std::uint64_t key;
   std::uint64_t value;
 };
-
-/// Returns what a pair adds to the checksum of its table.
-std::uint64_t checksum_of(const HashedPair& pair) noexcept;
 
 /// A hash of the writes of one command that changed something, in their order.
 class WrittenHash {
@@ -44,7 +43,10 @@ class WrittenHash {
   static std::uint64_t table(std::string_view name, TableKind kind) noexcept {
     return XXH3_64bits_withSeed(name.data(), name.size(), static_cast<XXH64_hash_t>(kind));
   }
-  void add(Operation operation, std::uint64_t table, const HashedPair& pair) noexcept;
+  void add(Operation operation, std::uint64_t table, const HashedPair& pair) noexcept {
+    const std::uint64_t parts[] = {value_, static_cast<std::uint64_t>(operation), table, pair.key, pair.value};
+    value_ = XXH3_64bits(parts, sizeof parts);
+  }
   std::uint64_t value() const noexcept { return value_; }
 
  private:

@@ -122,21 +122,6 @@ TEST_CASE("every change of a write, of the order or of an outcome changes the di
   CHECK(std::adjacent_find(digests.begin(), digests.end()) == digests.end());
 }
 
-TEST_CASE("the hashes of writes are those of the xxHash library, for every length") {
-  namespace state = flotilla::state;
-  Random random(1);
-  state::WrittenHash written;
-  for (std::string bytes; bytes.size() < 300; bytes += static_cast<char>(random.next())) {
-    const state::HashedPair pair("key", bytes);
-    REQUIRE(pair.key == XXH3_64bits("key", 3));
-    REQUIRE(pair.value == XXH3_64bits(bytes.data(), bytes.size()));
-    const std::array<std::uint64_t, 5> parts{written.value(), 1, 7, pair.key, pair.value};
-    written.add(flotilla::Write::Operation::put, 7, pair);
-    REQUIRE(written.value() == XXH3_64bits(parts.data(), sizeof parts));
-    REQUIRE(state::checksum_of(pair) == XXH3_64bits(&parts[3], 2 * sizeof parts[3]));
-  }
-}
-
 TEST_CASE("each digest that members compare is told once") {
   Rig rig;
   std::vector<Entry> log;

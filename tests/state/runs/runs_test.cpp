@@ -58,6 +58,7 @@ TEST_CASE("a merge rewrites its inputs in key order, and then appends to its out
   const auto merge = std::ranges::is_sorted_until(written);  // the new runs come first
   CHECK(written.end() - merge > 20);
   CHECK(std::is_sorted(merge, written.end()));
+  REQUIRE(runs.finish() == 0);
 
   state::runs::Entries all;
   runs.take(count + 1, all);
