@@ -1,11 +1,14 @@
 // Many live queries at once: which of them share a run, and that none holds up another.
 #include <algorithm>
 #include <atomic>
+#include <chrono>
+#include <ctime>
 #include <deque>
 #include <future>
 #include <string>
 #include <vector>
 
+#include "db/queries/run_pacing.hpp"
 #include "db/queries/watched_reads.hpp"
 #include "model/remote.hpp"
 
@@ -110,6 +113,56 @@ TEST_CASE("more live queries than the pool can queue all get their results") {
   for (int i = 0; i < 40; ++i) screens.emplace_back(cluster[0], i);
   put(cluster[0], "t", "k", "new");
   for (int i = 0; Screen & screen : screens) screen.heard.until("new" + std::to_string(i++));
+}
+
+TEST_CASE("a live query pauses for nine times the processor time of its last run") {
+  using Clock = std::chrono::steady_clock;
+  constexpr std::chrono::milliseconds cost{30};
+  const auto processor_time = [] {
+    timespec time{};
+    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+    return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
+  };
+  std::atomic<Clock::time_point> slow_run_ended;
+  std::atomic<Clock::time_point> next_run_began;
+  const auto run = [&](std::string_view value) {
+    if (value == "next" && next_run_began.load() == Clock::time_point()) next_run_began = Clock::now();
+    if (value != "slow") return;
+    for (const auto end = processor_time() + cost; processor_time() < end;) continue;
+    slow_run_ended = Clock::now();
+  };
+  test::Cluster cluster(1, patient, showing(run));
+  Screen screen(cluster[0], 0);
+  screen.heard.until("none0");
+  for (const std::string value : {"slow", "next"}) {
+    put(cluster[0], "t", "k", value);
+    screen.heard.until(value + "0");
+  }
+  CHECK((next_run_began.load() - slow_run_ended.load()) / cost >= 9);
+}
+
+TEST_CASE("the pause of a live query grows with its cost and the load, but a new subscriber waits only for the load") {
+  using std::chrono::milliseconds;
+  const db::RunPacing::Clock::time_point now{std::chrono::hours(1)};
+  db::RunPacing pacing;
+  const auto pause_after = [&](const db::RunPacing::Run& run) {
+    pacing.begin_run();
+    pacing.end_run(now, run);
+    return (pacing.earliest_run() - now) / milliseconds(1);
+  };
+  CHECK(pause_after({.processor_time = milliseconds(1)}) == 10);
+  CHECK(pause_after({.must_be_retried = true}) == 500);
+  CHECK(pause_after({.processor_time = milliseconds(100), .must_be_retried = true}) == 900);
+  CHECK(pause_after({.waiting_queries = 1000, .subscribers = 2000}) == 50);
+  CHECK(pause_after({.processor_time = milliseconds(200), .waiting_queries = 1000}) == 1800);
+  pacing.add_subscriber();
+  CHECK((pacing.earliest_run() == now + milliseconds(40)));
+  CHECK(pause_after({.processor_time = milliseconds(200)}) == 1800);
+
+  pacing.begin_run();
+  pacing.add_subscriber();  // too late for the result of this run
+  pacing.end_run(now, {.processor_time = milliseconds(200)});
+  CHECK((pacing.earliest_run() == now + milliseconds(10)));
 }
 
 TEST_CASE("a result is outdated once, and only by a change that it lacks") {

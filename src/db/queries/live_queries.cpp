@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <ctime>
 #include <exception>
 #include <list>
 #include <tuple>
@@ -12,25 +13,24 @@
 #include "base/fork.hpp"
 #include "client/answer_slot.hpp"
 #include "db/db_impl.hpp"
+#include "db/queries/run_pacing.hpp"
 #include "db/tokens/callers.hpp"
 #include "flotilla/model/tokens.hpp"
 
 namespace flotilla::db {
 namespace {
 
-/// The minimum time from the end of one run of a query to the next. All changes within it yield one result.
-constexpr std::chrono::milliseconds run_interval_min{10};
-/// Thousands of queries whose rows keep changing would take all processors. So the interval grows with the load: by
-/// this much for each query that waits for a run, and for each subscriber of the query. Both values are several times
-/// the cost of a small run or handler.
-constexpr std::chrono::microseconds interval_per_query{40};
-constexpr std::chrono::microseconds interval_per_subscriber{5};
-/// The time until a query runs again if it could not run, or if it has read something that the feed does not report.
-constexpr std::chrono::milliseconds poll_interval{500};
+constexpr std::chrono::milliseconds poll_interval = RunPacing::poll_interval;
 /// The feed does not report changes of the schema, so one timer polls for them at this interval.
 constexpr std::chrono::milliseconds schema_poll_interval{100};
 /// After this time, a job gives its thread back to the pool, where one-off queries may be waiting.
 constexpr std::chrono::milliseconds time_slice{1};
+
+Duration processor_time_of_thread() {
+  timespec time{};
+  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+  return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
+}
 
 }  // namespace
 
@@ -60,13 +60,15 @@ struct LiveQueries::SharedQuery : WatchedReads::Reads, std::enable_shared_from_t
 
   const client::WantedQuery wanted;
   std::atomic<bool> ended = false;
-  Index index;  ///< of the last result; only the thread that runs the query uses it
+  // Only the thread that runs the query uses these:
+  Index index;                ///< of the last result
+  Duration processor_time{};  ///< of the last run
   // Guarded by the owner's mutex:
   std::list<Subscriber*> subscribers;
   std::uint64_t runs = 0;       ///< how many runs have begun
   bool is_invalidated = false;  ///< since the last run began
   bool is_running = false;      ///< also while it waits in a run queue
-  Clock::time_point earliest_run;
+  RunPacing pacing;
   std::optional<Clock::time_point> due;  ///< set while it is in `scheduled_`
 };
 
@@ -203,6 +205,7 @@ LiveQueries::SharedQuery& LiveQueries::attach(Subscriber& subscriber) {
   subscriber.position = query.subscribers.insert(query.subscribers.end(), &subscriber);
   subscriber.query = &query;
   subscriber.runs_before_attach = query.runs;
+  query.pacing.add_subscriber();
   return query;
 }
 
@@ -237,7 +240,7 @@ void LiveQueries::poll_schema() {
 
 void LiveQueries::invalidate(SharedQuery& query) {
   query.is_invalidated = true;
-  schedule(query, query.earliest_run);
+  schedule(query, query.pacing.earliest_run());
 }
 
 void LiveQueries::invalidate_all() {
@@ -276,7 +279,7 @@ void LiveQueries::request_work() {
     queue->awaits_thread = true;
   }
   if (scheduled_.empty() || is_timer_set_) return;
-  submit_after(run_interval_min, [this] { enqueue_due(); });
+  submit_after(RunPacing::pause_min, [this] { enqueue_due(); });
   is_timer_set_ = true;
 }
 
@@ -324,12 +327,15 @@ void LiveQueries::run_next(RunQueue& queue, Lock& lock) {
   FLOTILLA_ASSERT(query->is_running && !query->due && !query->ended);
   query->is_invalidated = false;
   ++query->runs;
+  query->pacing.begin_run();
   invite_another_thread();
   lock.unlock();
   Run run;
   bool is_held = false;
   static_cast<void>(net::thrown_by([&] {
+    const Duration before = processor_time_of_thread();
     run = execute(*query);
+    query->processor_time = processor_time_of_thread() - before;
     if (!run.reads || db_.is_confirmed(run.seen)) return;
     hold(query, std::exchange(run, {}));
     is_held = true;
@@ -385,14 +391,15 @@ void LiveQueries::finish_run(SharedQuery& query, std::optional<state::ReadSet> r
   FLOTILLA_ASSERT(query.is_running && !query.due);
   query.is_running = false;
   const auto waiting = std::ssize(scheduled_) + std::ssize(plain_queue_.ready) + std::ssize(sql_queue_.ready);
-  const auto load_interval = waiting * interval_per_query + std::ssize(query.subscribers) * interval_per_subscriber;
-  query.earliest_run =
-      Clock::now() + std::max<Clock::duration>(reads ? run_interval_min : poll_interval, load_interval);
+  query.pacing.end_run(Clock::now(), {.processor_time = query.processor_time,
+                                      .must_be_retried = !reads,
+                                      .waiting_queries = waiting,
+                                      .subscribers = std::ssize(query.subscribers)});
   if (!reads) watched_.unwatch(query);
   if (!reads || !watched_.end_run(query, query.index, std::move(reads->spans)) || query.is_invalidated) {
-    schedule(query, query.earliest_run);
+    schedule(query, query.pacing.earliest_run());
   } else if (reads->is_incomplete) {
-    schedule(query, Clock::now() + poll_interval);
+    schedule(query, std::max(query.pacing.earliest_run(), Clock::now() + poll_interval));
   }
 }
 

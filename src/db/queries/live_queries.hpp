@@ -3,7 +3,7 @@
 // Each call of live_query() creates a *subscriber*. Subscribers with the same query, arguments, timeout and token are
 // attached to one *shared query*, which runs once for all of them. A run records its *read set*, the key spans that it
 // has read. A later change within these spans *invalidates* the result (watched_reads.hpp), and the query is scheduled
-// again, a little after its last run, so that a burst of changes causes only one run. Runs and deliveries to handlers
+// again, after a pause (run_pacing.hpp), so that a burst of changes causes only one run. Runs and deliveries to handlers
 // wait in the queues of this class, and use the query pool in short time slices. A one-off query therefore never waits
 // behind thousands of live ones.
 //
