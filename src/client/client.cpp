@@ -136,7 +136,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
       const std::lock_guard lock(mutex_);
       if (!closed_) {
         id = ++last_id_;
-        calls_.emplace(id, call);
+        calls_.emplace(id, std::move(call));
         first = !std::exchange(ticking_, true);
       }
     }

@@ -9,6 +9,8 @@ namespace flotilla::client {
 namespace {
 
 constexpr std::size_t read_bytes = 64u << 10;
+/// The calling thread may be the one that applies commands, so it must not copy much.
+constexpr std::size_t lone_bytes_max = 16u << 10;
 
 void append_frame(std::string& to, std::uint8_t type, std::string_view head, std::string_view payload) {
   const char type_byte = static_cast<char>(type);
@@ -30,12 +32,15 @@ std::shared_ptr<FrameStream> FrameStream::start(Stream stream, std::size_t frame
   return frames;
 }
 
-void FrameStream::send(std::uint8_t type, std::string_view head, std::string_view payload) {
+void FrameStream::send(std::uint8_t type, std::string_view head, std::string_view payload, Traffic traffic) {
   if (!open_) return;  // end() may not have closed the stream yet
   Bytes bytes;
   {
     const std::lock_guard lock(mutex_);
     append_frame(unsent_, type, head, payload);
+    if (traffic == Traffic::lone && writing_ == 0 && unsent_.size() <= lone_bytes_max && is_open())
+      unsent_.erase(0, stream_.impl()->write_at_once(unsent_));
+    if (unsent_.empty()) return;
     unsent_memory_.set(unsent_.size() + writing_);
     if (unsent_memory_.is_expelled()) return std::string().swap(unsent_);
     if (writing_ > 0) return;  // written() sends it, together with all that follows until then

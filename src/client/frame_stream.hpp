@@ -35,7 +35,10 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   static std::shared_ptr<FrameStream> start(Stream stream, std::size_t frame_bytes_max, Events events,
                                             Side side = Side::client);
 
-  void send(std::uint8_t type, std::string_view head, std::string_view payload = {});
+  /// Frames usually leave on the thread of the stream, many in one system call. A `lone` one is unlikely to get company, so the
+  /// calling thread tries to write it, which saves waking the other. If that succeeds, Events::drained does not follow.
+  enum class Traffic { usual, lone };
+  void send(std::uint8_t type, std::string_view head, std::string_view payload = {}, Traffic traffic = Traffic::usual);
   /// Bytes that the operating system has not accepted yet.
   std::size_t unsent_bytes() const;
   /// Stops reading, until release() is called. No frame comes until then, except the present one.

@@ -65,7 +65,7 @@ Page decode_page(Decoder& in) {
   return page;
 }
 
-void send_answer(FrameStream& frames, std::uint64_t id, const Result<std::string>& result) {
+void send_answer(FrameStream& frames, std::uint64_t id, const Result<std::string>& result, bool is_lone) {
   std::string head;
   Encoder out(head);
   out.u64(id);
@@ -73,7 +73,8 @@ void send_answer(FrameStream& frames, std::uint64_t id, const Result<std::string
   // Release 1.1 recognises an expired token only by the words for an unknown one.
   if (!result && !frames.sends_causes() && detail::cause_of(result.error()).has(detail::Cause::unknown_token))
     return frames.send(answer_frame, head, detail::row_of(detail::Cause::unknown_token).phrase);
-  frames.send(answer_frame, head, result ? *result : result.error().message());
+  frames.send(answer_frame, head, result ? *result : result.error().message(),
+              is_lone ? FrameStream::Traffic::lone : FrameStream::Traffic::usual);
 }
 
 std::string encode(std::string_view name, const std::vector<Bytes>& args, const detail::QueryOptions& options) {

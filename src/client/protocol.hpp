@@ -96,7 +96,7 @@ inline RequestHead decode_head(Decoder& in) {
 }
 
 class FrameStream;
-void send_answer(FrameStream& frames, std::uint64_t id, const Result<std::string>& result);
+void send_answer(FrameStream& frames, std::uint64_t id, const Result<std::string>& result, bool is_lone = false);
 /// Reads the body of an answer frame, and ignores its id.
 inline Result<Bytes> decode_result(Decoder& in) {
   in.u64();

@@ -89,6 +89,34 @@ TEST_CASE("requests that arrive together are all passed on, even if the stream i
   CHECK(received == "abc");
 }
 
+TEST_CASE("lone frames arrive whole and in order among others, also if the socket takes only a part of one") {
+  StreamMux mux = StreamMux::open({.listen = "127.0.0.1:0"}).value();
+  constexpr Tag tag = 0x80;
+  StreamListener listener = mux.listen(tag).value();
+  Stream receiver = mux.dial(mux.address(), tag).value();
+  const auto frames = client::FrameStream::start(listener.accept(60s).value(), 100,
+                                                 {.frame = [](const auto&) {}, .closed = [](const Error&) {}});
+  constexpr int count = 3000;
+  const auto body_of = [](int number) { return std::to_string(number) + std::string(9999, 'x'); };
+  const auto send = [&](int number) {
+    using Traffic = client::FrameStream::Traffic;
+    frames->send(1, body_of(number), {}, number % 1000 == 999 ? Traffic::usual : Traffic::lone);
+  };
+  // Until the socket is full, the pauses let the stream's thread catch up and fall asleep again.
+  for (int number = 0; number < count; ++number) {
+    send(number);
+    if (frames->unsent_bytes() > 0 && frames->unsent_bytes() < 100'000) std::this_thread::sleep_for(1ms);
+  }
+  net::FrameReader reader(1u << 20);
+  for (int number = 0; number < count;) {
+    const Bytes bytes = receiver.read(1u << 16, 60s).value();
+    std::string_view rest = bytes;
+    while (const auto frame = reader.next(rest)) REQUIRE(frame->body.view() == body_of(number++));
+    REQUIRE_FALSE(reader.broken());
+  }
+  frames->close();
+}
+
 TEST_CASE("the log entry of a request says for how long its client wants it to be remembered") {
   Cluster cluster(1);
   Client client = Client::open(cluster[0].client_options()).value();

@@ -5,6 +5,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -145,6 +146,18 @@ Result<std::string> content_of(const ReadTxn& txn, const JobLimits& terms) {
   return client::encode_record(content);
 }
 
+/// While this lives, the calling thread does not wake the loop. Afterwards it does the loop's work itself, if the loop sleeps.
+class TakeTurn {
+ public:
+  explicit TakeTurn(Loop& loop) : loop_(loop) { loop_.hold_wakes(); }
+  ~TakeTurn() { loop_.take_turn(); }
+  TakeTurn(const TakeTurn&) = delete;
+  TakeTurn& operator=(const TakeTurn&) = delete;
+
+ private:
+  Loop& loop_;
+};
+
 /// Thread: that of the stream, unless a function says otherwise.
 class ClientSession : public std::enable_shared_from_this<ClientSession> {
  public:
@@ -206,10 +219,13 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   void relay(const Request& request, Decoder& in);
 
   /// Thread: any.
-  void answer(const Request& request, const Result<std::string>& result);
+  void answer(const Request& request, const Result<std::string>& result, bool is_lone = false);
   void answer_done(const Request& request, const Result<void>& result) {
     answer(request, result ? Result<std::string>(std::string()) : fail(result.error()));
   }
+  /// Whether the member has no other command than the present request. Waking threads then takes most of a command's time. With more
+  /// of them, it pays to let each thread gather its work.
+  bool is_alone() const { return outstanding_ == 1 && !db_.has_calls(); }
   std::size_t unsent_bytes() const { return frames_->unsent_bytes() + unconfirmed_bytes_; }
   bool is_busy() const { return outstanding_ >= outstanding_max || unsent_bytes() >= unsent_bytes_max; }
   void release() {
@@ -346,12 +362,12 @@ void ClientSession::run_query(const Request& request, Decoder& in, Ask ask) {
 }
 
 void ClientSession::serve(const Request& request, Ask ask, Decoder& in) {
+  if (ask == Ask::command) return run_command(request, in);
   const auto done = [self = shared_from_this(), request](const Result<void>& result) {
     self->answer_done(request, result);
   };
   switch (ask) {
     case Ask::hello: greet(request); break;
-    case Ask::command: run_command(request, in); break;
     case Ask::get: {
       const auto consistency = static_cast<Consistency>(in.u8());
       std::string table(in.bytes());
@@ -438,8 +454,10 @@ void ClientSession::run_command(const Request& request, Decoder& in) {
   for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) args.push_back(in.bytes());
   const std::uint64_t until = in.done() ? 0 : in.u64();
   if (!in.done()) return frames_->close();
+  std::optional<TakeTurn> turn;
+  if (is_alone()) turn.emplace(db_.loop());
   db_.command(name, args, member::Done(Completion([self = shared_from_this(), request](Result<Bytes> result) {
-                self->answer(request, result);
+                self->answer(request, result, self->is_alone());
               })),
               call, until);
 }
@@ -600,8 +618,8 @@ void ClientSession::relay(const Request& request, Decoder& in) {
       [self = shared_from_this(), request](const Result<void>& result) { self->answer_done(request, result); });
 }
 
-void ClientSession::answer(const Request& request, const Result<std::string>& result) {
-  result ? client::send_answer(*frames_, request.id, result)
+void ClientSession::answer(const Request& request, const Result<std::string>& result, bool is_lone) {
+  result ? client::send_answer(*frames_, request.id, result, is_lone)
          : client::send_answer(*frames_, request.id, shown_to(request.call.caller, result, db_.options().log_sink));
   --outstanding_;
   release();

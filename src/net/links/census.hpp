@@ -141,6 +141,7 @@ class Counted final : public Connection {
   void pause() override { connection_->pause(); }
   void resume() override { connection_->resume(); }
   void send(std::vector<SharedBytes> parts) override { connection_->send(std::move(parts)); }
+  std::size_t send_at_once(std::string_view bytes) override { return connection_->send_at_once(bytes); }
   std::size_t unsent_bytes() const override { return connection_->unsent_bytes(); }
   void finish() override { connection_->finish(); }
   Address remote() const override { return connection_->remote(); }

@@ -148,6 +148,18 @@ void StreamImpl::async_write(Bytes bytes, Stream::WriteDone done) {
   complete_later(std::move(done), std::move(result));
 }
 
+std::size_t StreamImpl::write_at_once(std::string_view bytes) {
+  const std::shared_ptr<net::AsioLoop> own = loop();
+  if (!own) return 0;
+  std::size_t written = 0;
+  own->run_if_asleep([&] {
+    const Lock lock(mutex_);
+    if (connection_ && !ended_badly() && !write_.outstanding && !write_.finished)
+      written = connection_->send_at_once(bytes);
+  });
+  return written;
+}
+
 void StreamImpl::finish_writing() {
   {
     const Lock lock(mutex_);

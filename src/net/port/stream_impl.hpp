@@ -1,5 +1,6 @@
 // One public stream. Under one mutex stands what the caller's thread and the loop share: bytes that arrived ahead of
-// their read, the two outstanding operations, and how the stream ended. Only the loop touches the connection.
+// their read, the two outstanding operations, and how the stream ended. Only the loop touches the connection, or
+// write_at_once() in its place.
 #pragma once
 
 #include <chrono>
@@ -66,6 +67,9 @@ class StreamImpl final : public net::ConnectionHandler, public std::enable_share
   }
   Result<void> write(std::string_view bytes, std::chrono::milliseconds deadline);
   void async_write(Bytes bytes, Stream::WriteDone done);
+  /// Writes on the calling thread, if that of the stream sleeps and no write is outstanding. Never waits. Returns how many bytes it
+  /// has written, which may be none.
+  std::size_t write_at_once(std::string_view bytes);
   void finish_writing();
   void close();
   /// Ends all operations. Nothing is sent or received any more.

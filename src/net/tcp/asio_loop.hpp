@@ -56,6 +56,13 @@ class AsioLoop final : public Loop, public std::enable_shared_from_this<AsioLoop
   void release_wakes() override;
   void take_turn() override;
   void cancel(TimerId id) override;
+  /// Calls `function` if the loop's thread sleeps, and keeps that thread waiting meanwhile. Unlike take_turn(), this runs no
+  /// tasks, so it suits a loop whose handlers may be slow.
+  template <class F>
+  void run_if_asleep(F&& function) {
+    if (is_current()) return;
+    if (const std::unique_lock turn(turn_mutex_, std::try_to_lock); turn && !stopping_) function();
+  }
 
   void start_thread();
   /// Ends the thread, shuts every endpoint and destroys all posted tasks. Idempotent. Requires: not on the loop thread.

@@ -165,6 +165,11 @@ class TcpSocket final : public Endpoint, public std::enable_shared_from_this<Tcp
     }
     flush_later();
   }
+  std::size_t send_at_once(std::string_view bytes) {
+    if (dead_ || broken_ || finishing_ || travels_ || !unsent_.empty()) return 0;
+    const ssize_t written = ::send(socket_.native_handle(), bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+    return written < 0 ? 0 : static_cast<std::size_t>(written);  // after an error, flush() fails too, and reports it
+  }
   void finish() {
     FLOTILLA_ASSERT_ON(*loop_);
     if (dead_ || broken_ || finishing_) return;
@@ -384,6 +389,7 @@ class TcpConnection final : public Connection {
   void pause() override { socket_->pause(); }
   void resume() override { socket_->resume(); }
   void send(std::vector<SharedBytes> parts) override { socket_->send(std::move(parts)); }
+  std::size_t send_at_once(std::string_view bytes) override { return socket_->send_at_once(bytes); }
   std::size_t unsent_bytes() const override { return socket_->unsent_bytes(); }
   void finish() override { socket_->finish(); }
   Address remote() const override { return socket_->remote(); }

@@ -47,6 +47,9 @@ class Connection {
     parts.push_back(std::move(part));
     send(std::move(parts));
   }
+  /// Passes bytes straight to the operating system, and returns how many it has taken. That is 0 if others are queued, or if the
+  /// connection cannot do this. No event follows. Thread: any, but only within AsioLoop::run_if_asleep().
+  virtual std::size_t send_at_once(std::string_view) { return 0; }
   virtual std::size_t unsent_bytes() const = 0;
   /// Sends the end of the stream after all queued data.
   virtual void finish() = 0;

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "net/port/port.hpp"
+#include "net/port/stream_impl.hpp"
 #include "net/stream_fixture.hpp"
 #include "net/tcp/lookup.hpp"
 #include "net/tcp/socket.hpp"
@@ -594,6 +595,33 @@ TEST_CASE("an HTTP client is told whether the member has no such service or is s
   CHECK(gets("shutting_down"));
   port->services().stop();
   port->stop();
+}
+
+TEST_CASE("another thread writes at once only while that of the stream sleeps, and never within an earlier write") {
+  std::promise<void> began;
+  std::promise<void> released;
+  StreamMux mux = open();
+  StreamListener listener = mux.listen(echo_tag).value();
+  Stream reader = mux.dial(mux.address(), echo_tag).value();
+  Stream writer = listener.accept(patience).value();
+  detail::StreamImpl& impl = *writer.impl();
+  eventually([&] { return impl.write_at_once("a") == 1; });
+  CHECK(reader.read_exactly(1, patience).value() == "a");
+
+  impl.post([&began, future = released.get_future().share()] { began.set_value(), future.wait(); });
+  began.get_future().wait();
+  CHECK(impl.write_at_once("b") == 0);
+  released.set_value();
+
+  constexpr std::size_t part = 1u << 16;
+  constexpr std::size_t parts = 512;
+  writer.async_write(std::string(parts * part, 'c'), [](const Result<void>&) {});
+  for (std::size_t i = 0; i < parts; ++i) {
+    impl.write_at_once("d");
+    REQUIRE(reader.read_exactly(part, patience).value().find_first_not_of('c') == std::string::npos);
+  }
+  writer.close();
+  CHECK(impl.write_at_once("e") == 0);
 }
 
 TEST_SUITE_END();
