@@ -66,8 +66,7 @@ void pack_number(detail::ByteSink& bytes, unsigned char first, Number value) {
   std::memcpy(buffer_, other.buffer_, used_);
 }
 
-Bytes detail::ByteSink::take() {
-  if (spilled_.empty()) return {reinterpret_cast<const char*>(buffer_), std::exchange(used_, 0)};
+[[gnu::noinline]] Bytes detail::ByteSink::take_spilled() {
   spill({});
   return std::exchange(spilled_, {});
 }
@@ -92,10 +91,17 @@ void ValueWriter::boolean(bool value) {
   pack(bytes_, [value](auto& to) { value ? to.pack_true() : to.pack_false(); });
 }
 void ValueWriter::integer(std::int64_t value) {
+  if (value >= 0) return natural(static_cast<std::uint64_t>(value));
   pack(bytes_, [value](auto& to) { to.pack_int64(value); });
 }
-void ValueWriter::natural(std::uint64_t value) {
-  pack(bytes_, [value](auto& to) { to.pack_uint64(value); });
+// msgpack-c writes the same bytes. But it collects them one by one, and the processor stalls when it then copies them as a word.
+[[gnu::flatten]] void ValueWriter::natural(std::uint64_t value) {
+  if (value < few_pairs) return bytes_.number(value, 1);
+  if (value <= UINT8_MAX) return bytes_.number(std::uint64_t{natural_8} << 8 | value, 2);
+  if (value <= UINT16_MAX) return bytes_.number(std::uint64_t{natural_8 + 1} << 16 | value, 3);
+  if (value <= UINT32_MAX) return bytes_.number(std::uint64_t{natural_8 + 2} << 32 | value, 5);
+  bytes_.number(natural_64, 1);
+  bytes_.number(value, 8);
 }
 void ValueWriter::number(float value) {
   pack_number<std::uint32_t>(bytes_, float_32, value);
@@ -174,18 +180,23 @@ bool ValueReader::integer(std::int64_t& value) {
   return true;
 }
 
-bool ValueReader::natural(std::uint64_t& value) {
-  if (!rest_.empty() && static_cast<unsigned char>(rest_[0]) < few_pairs) {
-    value = static_cast<unsigned char>(rest_[0]);
+[[gnu::flatten]] bool ValueReader::natural(std::uint64_t& value) {
+  // With a constant size in each case, the next value need not wait for this one.
+  const auto read = [&](std::size_t bytes) {
+    if (rest_.size() < 1 + bytes) return false;
+    rest_.remove_prefix(1);
+    value = take(bytes);
+    return true;
+  };
+  const auto type = rest_.empty() ? nil : static_cast<unsigned char>(rest_[0]);
+  if (type < few_pairs) {
+    value = type;
     rest_.remove_prefix(1);
     return true;
   }
-  if (!rest_.empty() && static_cast<unsigned char>(rest_[0]) == natural_64) {
-    if (rest_.size() < 9) return false;
-    rest_.remove_prefix(1);
-    value = take(8);
-    return true;
-  }
+  if (type == natural_8 + 1) return read(2);
+  if (type == natural_8 + 2) return read(4);
+  if (type == natural_64) return read(8);
   const std::string_view before = rest_;
   std::int64_t wide = 0;
   if (!integer(wide)) return false;
