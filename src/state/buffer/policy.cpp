@@ -50,7 +50,7 @@ bool Policy::decide(std::uint64_t merged_steps) noexcept {
   const double rewritten = static_cast<double>(pages) * page_bytes;
   const double amplification = rewritten / static_cast<double>(std::exchange(bytes_, 0) + 1);
   const double units_per_second = rewritten / static_cast<double>(unit_bytes_) / seconds;
-  is_on_ = now_ >= off_until_ && amplification >= (is_on_ ? 4 : 8) && units_per_second >= (is_on_ ? 8 : 32);
+  is_on_ = now_ >= off_until_ && amplification >= (is_on_ ? 3 : 5) && units_per_second >= (is_on_ ? 8 : 32);
   return is_on_;
 }
 

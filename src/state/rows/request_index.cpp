@@ -57,12 +57,20 @@ std::uint32_t RequestIndex::hash_of(std::string_view id) const noexcept {
   return static_cast<std::uint32_t>(XXH3_64bits_withSeed(id.data(), id.size(), head_.seed) >> 32);
 }
 
+std::uint64_t RequestIndex::Filter::bits_of(std::uint32_t hash) noexcept {
+  const std::uint64_t mixed = hash * 0x9e3779b97f4a7c15;
+  return std::uint64_t{1} << (mixed >> 58) | std::uint64_t{1} << (mixed >> 52 & 63) |
+         std::uint64_t{1} << (mixed >> 46 & 63);
+}
+
 void RequestIndex::keep(const Entry& entry) {
-  std::vector<Entry>& partition = partitions_[partition_of(entry.hash)];
+  auto& [waiting, filter] = partitions_[partition_of(entry.hash)];
+  if (!filter && partition_of(entry.hash) >= head_.merges) filter = std::make_unique<Filter>();
+  if (filter) filter->add(entry.hash);
   // The time of the running batch would not do, because an aborted batch runs its earlier entries again.
-  if (partition.size() == partition.capacity())
-    std::erase_if(partition, [this](const Entry& one) { return one.expires() <= committed_time_; });
-  partition.push_back(entry);
+  if (waiting.size() == waiting.capacity())
+    std::erase_if(waiting, [this](const Entry& one) { return one.expires() <= committed_time_; });
+  waiting.push_back(entry);
 }
 
 /// Reads the log, unless that is done. Requires: the running batch has not yet written to the index.
@@ -101,11 +109,15 @@ int RequestIndex::load_all_requests(const Rows& rows) {
 
 int RequestIndex::find(const Rows& rows, std::string_view id, std::uint64_t time, std::vector<std::uint64_t>& times) {
   int code = load(rows);
+  if (code != 0) return code;
   const std::uint32_t hash = hash_of(id);
+  const Partition& partition = partitions_[partition_of(hash)];
+  __builtin_prefetch(partition.waiting.data() + partition.waiting.size());  // add() usually follows
+  if (partition.filter && !partition.filter->may_have(hash)) return 0;
   const auto take = [&](const Entry& entry) {
     if (entry.hash == hash && entry.expires() > time) times.push_back(entry.expires());
   };
-  if (code == 0 && !has_all_ && partition_of(hash) < head_.merges) {
+  if (!has_all_ && partition_of(hash) < head_.merges) {
     bool is_intact = true;
     code = rows.each_stored(request_chunk_prefix, request_chunk_key(hash), [&](const StoredRow& row) {
       is_intact = row.is_intact();
@@ -114,7 +126,7 @@ int RequestIndex::find(const Rows& rows, std::string_view id, std::uint64_t time
     });
     if (code == 0 && !is_intact) code = load_all_requests(rows);
   }
-  if (code == 0) std::ranges::for_each(partitions_[partition_of(hash)], take);
+  if (code == 0) std::ranges::for_each(partition.waiting, take);
   return code;
 }
 
@@ -128,7 +140,7 @@ int RequestIndex::add(const Rows& rows, std::string_view id, std::uint64_t expir
 int RequestIndex::merge(const Rows& rows, std::uint32_t partition, std::uint64_t time) {
   const std::uint64_t width = std::uint64_t{1} << (32 - head_.partition_bits);
   const std::uint64_t first = partition * width;
-  std::vector<Entry> entries = partitions_[partition];
+  std::vector<Entry> entries = partitions_[partition].waiting;
   std::set<std::string> old_keys;
   bool is_intact = true;
   int code = rows.each_stored(request_chunk_prefix, request_chunk_key(first), [&](const StoredRow& row) {
@@ -140,6 +152,10 @@ int RequestIndex::merge(const Rows& rows, std::uint32_t partition, std::uint64_t
   });
   if (code != 0) return code;
   if (!is_intact) return load_all_requests(rows);  // a new checksum would hide the damage
+  // It still has the entries that expire now, because this batch may be aborted.
+  auto filter = std::make_unique<Filter>();
+  for (const Entry& entry : entries) filter->add(entry.hash);
+  partitions_[partition].filter = std::move(filter);
   std::erase_if(entries, [time](const Entry& entry) { return entry.expires() <= time; });
   std::sort(entries.begin(), entries.end());
   entries.erase(std::unique(entries.begin(), entries.end()), entries.end());
@@ -202,7 +218,7 @@ int RequestIndex::end_batch(const Rows& rows, std::uint64_t time, std::size_t re
 void RequestIndex::committed(std::uint64_t time) {
   committed_time_ = time;
   for (; new_merges_ > 0; --new_merges_, ++head_.merges) {
-    if (!has_all_) partitions_[head_.merges % partition_count()] = std::vector<Entry>();
+    if (!has_all_) partitions_[head_.merges % partition_count()].waiting = std::vector<Entry>();
   }
   progress_ = std::exchange(new_progress_, std::nullopt).value_or(progress_);
   added_.clear();
@@ -212,7 +228,7 @@ void RequestIndex::aborted() {
   // load_all_requests() has not seen the rows that the batch had removed.
   if (std::exchange(has_all_, false)) partitions_.clear();
   for (; !added_.empty() && !partitions_.empty(); added_.pop_back()) {
-    std::vector<Entry>& partition = partitions_[partition_of(added_.back().hash)];
+    std::vector<Entry>& partition = partitions_[partition_of(added_.back().hash)].waiting;
     const auto at = std::find(partition.rbegin(), partition.rend(), added_.back());
     if (at != partition.rend()) partition.erase(std::next(at).base());
   }

@@ -3,16 +3,19 @@
 // The index maps the hash of an id to the times at which its rows expire. It is a log-structured hash table with two levels. New
 // entries wait in memory, in partitions by the highest bits of their hashes, and a log of rows lets a start find them again.
 // After every few changes, the next partition in turn is merged into its chunks in the database. So a page takes many entries at
-// once, memory holds at most one round of changes, and a lookup reads one chunk.
+// once, memory holds at most one round of changes, and a lookup reads one chunk. A Bloom filter of fixed size spares
+// most new ids even that, as long as the database has no more than some millions of them.
 //
 // Invariant: each request that has not expired has an entry. An entry need not have a request, so the rows decide.
 //
 // Thread: apply. Functions that return an int return LMDB's code.
 #pragma once
 
+#include <array>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -62,6 +65,21 @@ class RequestIndex {
     std::uint64_t expires() const noexcept { return std::uint64_t{expires_high} << 32 | expires_low; }
     friend auto operator<=>(const Entry&, const Entry&) = default;
   };
+  /// A Bloom filter that sets three bits in one word.
+  class Filter {
+   public:
+    void add(std::uint32_t hash) noexcept { words_[hash % words_.size()] |= bits_of(hash); }
+    bool may_have(std::uint32_t hash) const noexcept { return (~words_[hash % words_.size()] & bits_of(hash)) == 0; }
+
+   private:
+    static std::uint64_t bits_of(std::uint32_t hash) noexcept;
+    std::array<std::uint64_t, 64> words_{};
+  };
+  struct Partition {
+    std::vector<Entry> waiting;
+    /// Has the entries of the chunks too. After a start, it is missing until the next merge, unless there are no chunks yet.
+    std::unique_ptr<Filter> filter;
+  };
   /// How far the next merge is, as of a commit or within a batch.
   struct Progress {
     std::uint64_t changes = 0;
@@ -80,8 +98,8 @@ class RequestIndex {
   int merge(const Rows& rows, std::uint32_t partition, std::uint64_t time);
   int trim_log(const Rows& rows, std::uint64_t time, std::size_t count) const;
 
-  Head head_;                                   ///< as of the last commit
-  std::vector<std::vector<Entry>> partitions_;  ///< empty until the first use
+  Head head_;                          ///< as of the last commit
+  std::vector<Partition> partitions_;  ///< empty until the first use
   Progress progress_;
   std::uint64_t committed_time_ = 0;
   /// After damage, memory has the entries of all requests, and the chunks are neither read nor written.
