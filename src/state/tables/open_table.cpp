@@ -95,7 +95,7 @@ OpenTable::OpenTable(const Table& rows, const Opener& opener) : rows_(rows), nam
     const TableDeclaration declared = opener.describe(opener.declared);
     if (const auto problem = state::incompatibility_of(is_origin_ ? origin_of(declared) : declared, stored)) {
       // Until its step, a reader sees an empty table with a new type like one that is not recorded yet.
-      if (command == nullptr && !is_origin_ && rows_.size() == 0 && state::has_other_types(declared, stored)) return;
+      if (command == nullptr && !is_origin_ && rows_.empty() && state::has_other_types(declared, stored)) return;
       if (command != nullptr) state::require_stored_types(*command, name_, stored);
       throw Rejected(Errc::invalid_argument, "this declaration does not fit the stored schema: " + *problem);
     }
