@@ -30,6 +30,7 @@ std::uint64_t hash_of(const TableDeclaration& table, std::uint64_t hash = 1) {
     add(rule.name, static_cast<int>(rule.kind), rule.is_dropped, rule.key_type, rule.target, rule.cascades,
         static_cast<int>(rule.place), rule.sums.size());
   }
+  for (const auto& [part, text] : table.definitions) add(part.first, part.second, text);
   return hash;
 }
 
@@ -131,6 +132,7 @@ void add_all(detail::Declarations& to, const detail::Declarations& other) {
   for (const auto& [name, query] : other.queries) add_query(to, name, query);
   for (const auto& [name, is_dropped] : other.sequences) to.sequences[name] = is_dropped;
   for (const auto& [name, rights] : other.issuers) add_issuer(to, name, rights);
+  to.writable.insert(other.writable.begin(), other.writable.end());
   to.has_tokens = to.has_tokens || other.has_tokens;
   to.has_consumers = to.has_consumers || other.has_consumers;
   for (const auto& [command, versions] : other.needs) {

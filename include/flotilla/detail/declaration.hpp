@@ -65,6 +65,10 @@ struct FormatDeclaration {
   std::string row_meaning = {};                          ///< `row_type` with notes; see meaning_text()
   std::function<bool(std::string_view row)> loses = {};  ///< whether `convert` discards something of this row
   bool is_edit = false;                                  ///< it comes from model/edits.hpp
+  /// Converts a row of this format to the previous one, which may discard something. Empty if `convert` is.
+  std::function<Bytes(std::string_view row)> revert = {};
+  /// Decodes a row of this format, and encodes it as the program would. Throws if it is not of the declared type.
+  std::function<Bytes(std::string_view row)> canonical = {};
 };
 
 /// The field that one part of an index or a total reads unchanged.
@@ -103,7 +107,7 @@ struct RuleDeclaration {
   bool cascades = false;
   bool has_index = false;  ///< the table has an index with the name of this rule
   ReferencePlace place = ReferencePlace::anywhere;
-  Bytes (*prefix_of)(std::string_view rule_key) = nullptr;  ///< encodes the key as if further parts followed
+  std::function<Bytes(std::string_view rule_key)> prefix_of = {};  ///< encodes the key as if further parts followed
   // Of a total:
   std::string key_meaning = {};
   std::vector<FieldAt> fields = {};
@@ -119,6 +123,8 @@ struct OriginDeclaration {
   /// Converts a stored key, and throws if it would not convert back. Empty if the keys stay as they are.
   std::function<Bytes(std::string_view key)> new_key;
   bool keeps_order = false;  ///< the converted keys sort like the old ones
+  /// The reverse of `new_key`. Returns nullopt if no old key stands for this one.
+  std::function<std::optional<Bytes>(std::string_view key)> old_key = {};
 };
 
 struct TableDeclaration {
@@ -134,6 +140,9 @@ struct TableDeclaration {
   std::vector<RuleDeclaration> rules = {};
   /// Decodes a stored pair once, and appends its keys to one list for each index, and then one for each rule.
   std::function<void(std::string_view key, std::string_view row, std::vector<Bytes>* lists)> add_all_keys = {};
+  /// Only from a table file, whose parts are data and not code: what each index, rule and edit computes, such as the positions of
+  /// its fields. The key is the name of a layout in which the text holds, and the name of the part.
+  std::map<std::pair<std::string, std::string>, std::string> definitions = {};
 
   void add_to(Commands& commands) &&;
 };
@@ -171,6 +180,7 @@ struct Declarations {
   /// The standard commands, unless the program has replaced them. A token may call them on the tables that it may write.
   std::set<std::string, std::less<>> table_commands;
   std::map<std::string, Bytes, std::less<>> issuers;  ///< the encoded model::Rights of each
+  std::set<std::string, std::less<>> writable;        ///< the tables that transactions may write
   bool has_tokens = false;
   bool has_consumers = false;
   std::string wrong;  ///< describes the first invalid registration; empty if there is none

@@ -68,7 +68,17 @@ class RowFormats {
   void describe(std::vector<FormatDeclaration>& formats) const {
     formats.push_back({std::string(names_[I]), IsText<Type<I>> ? "bytes" : type_text<Type<I>>(), {}});
     formats.back().row_meaning = IsText<Type<I>> ? "bytes" : meaning_text<Type<I>>();
+    formats.back().canonical = [](std::string_view row) {
+      if constexpr (IsText<Type<I>>) {
+        return Bytes(row);
+      } else {
+        return encode_value(decode_as<I>(row));
+      }
+    };
     if constexpr (I > 0) {
+      formats.back().revert = [layout = std::get<I - 1>(layouts_)](std::string_view row) {
+        return encode_value(Type<I - 1>(layout.down(decode_as<I>(row))));
+      };
       formats.back().convert = [self = *this](std::string_view row) {
         return encode_value(self.template up<I - 1>(decode_as<I - 1>(row)));
       };

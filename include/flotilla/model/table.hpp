@@ -152,6 +152,11 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin
         table.was->new_key = [keys = keys_](std::string_view key) {
           return stored_key<K>(encode_key(keys.read_old(key)), true);
         };
+        table.was->old_key = [keys = keys_, name = name_](std::string_view key) -> std::optional<Bytes> {
+          const std::optional<Old> old = keys.old_key(read_stored_key<K>(name, key, true));
+          if (!old) return std::nullopt;
+          return stored_key<Old>(encode_key(*old), true);
+        };
       }
     }
     formats_.describe(table.formats);
