@@ -143,6 +143,7 @@ struct TableDeclaration {
   /// Only from a table file, whose parts are data and not code: what each index, rule and edit computes, such as the positions of
   /// its fields. The key is the name of a layout in which the text holds, and the name of the part.
   std::map<std::pair<std::string, std::string>, std::string> definitions = {};
+  bool is_from_file = false;  ///< errors then advise edits of that file
 
   void add_to(Commands& commands) &&;
 };
