@@ -44,6 +44,7 @@
 #include "flotilla/model/stored.hpp"
 #include "flotilla/model/table.hpp"
 #include "flotilla/model/tokens.hpp"
+#include "flotilla/model/transactions.hpp"
 #include "flotilla/model/typed.hpp"
 
 namespace flotilla::detail {

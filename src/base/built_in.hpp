@@ -41,6 +41,8 @@ inline constexpr std::array built_ins{
     BuiltIn{.label = "__cancel_timers", .release = "1.2"},
     BuiltIn{.label = "__tokens_1.2@2", .release = "1.3"},
     BuiltIn{.label = "__failed_timers", .release = "1.3"},
+    BuiltIn{.label = transaction_command, .release = "1.3"},
+    BuiltIn{.label = transaction_removal_command, .release = "1.3"},
 };
 
 /// Requires: the label has a row.
@@ -50,6 +52,7 @@ constexpr const BuiltIn& built_in(std::string_view label) {
 
 /// Whether the library itself depends on this command, so that only an operator may make one of its entries fail.
 inline bool is_library_command(std::string_view name) {
+  if (is_transaction_command(name)) return false;  // its rows come from clients, and the program's functions index them
   return name.starts_with("__") || name.starts_with("flotilla:") || name == "redis_sweep" || name == "redis_forget";
 }
 

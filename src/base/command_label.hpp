@@ -29,6 +29,13 @@ inline constexpr std::string_view consumers_command = "__consumers";
 /// Also records where a consumer began.
 inline constexpr std::string_view consumers_command_1_2 = "__consumers_1.2";
 
+/// Commit transactions. A program has them if it has a writable table. The second one adds no data.
+inline constexpr std::string_view transaction_command = "__transaction";
+inline constexpr std::string_view transaction_removal_command = "__transaction_remove";
+inline bool is_transaction_command(std::string_view name) {
+  return name == transaction_command || name == transaction_removal_command;
+}
+
 using detail::sql_query;  // NOLINT(misc-unused-using-decls)
 
 struct CommandLabel {

@@ -30,6 +30,7 @@ std::uint64_t hash_of(const TableDeclaration& table, std::uint64_t hash = 1) {
     add(rule.name, static_cast<int>(rule.kind), rule.is_dropped, rule.key_type, rule.target, rule.cascades,
         static_cast<int>(rule.place), rule.sums.size());
   }
+  if (table.is_from_file) add("from a file");
   for (const auto& [part, text] : table.definitions) add(part.first, part.second, text);
   return hash;
 }
@@ -95,6 +96,25 @@ std::string wrong_target(const detail::Declarations& declarations, const detail:
   if (target.key_type == reference.key_type) return {};
   return fmt::format("has keys of the type {}, not {}. Correct its model::TableName", target.key_type,
                      reference.key_type);
+}
+
+/// Returns a message if transactions could change a table for which the program has not allowed that.
+std::string wrong_writable(const detail::Declarations& declarations) {
+  for (const std::string& name : declarations.writable) {
+    if (!declarations.tables.contains(name))
+      return fmt::format("the table {} is writable, but not registered. Pass it to Commands::add() too", name);
+  }
+  for (const auto& [name, table] : declarations.tables) {
+    if (table->is_dropped || declarations.writable.contains(name)) continue;
+    for (const auto& rule : table->rules) {
+      if (!rule.cascades || !declarations.writable.contains(rule.target)) continue;
+      return fmt::format(
+          "a transaction could remove rows of {0}, because the writable table {1} cascades into it through the "
+          "reference {2}. Pass both tables to model::writable(), or not {1}",
+          name, rule.target, rule.name);
+    }
+  }
+  return {};
 }
 
 }  // namespace
@@ -183,7 +203,7 @@ std::string find_wrong(const detail::Declarations& declarations) {
       }
     }
   }
-  return {};
+  return wrong_writable(declarations);
 }
 
 TableDeclaration origin_of(TableDeclaration table) {
@@ -225,6 +245,7 @@ bool is_hidden(const Commands& commands, std::string_view name) {
   const detail::Declarations& declared = detail::Declarations::of(commands);
   return changes_schema(commands, name) || name == "flotilla:import_sequences" ||
          (is_tokens_command(name) && declared.has_tokens) ||
+         (is_transaction_command(name) && !declared.writable.empty()) ||
          ((name == consumers_command || name == consumers_command_1_2) && declared.has_consumers);
 }
 

@@ -34,7 +34,7 @@ std::string fingerprint_of(const detail::Declarations& declarations);
 /// Whether this is the name of a command that the library has registered for the program's tables.
 bool changes_schema(const Commands& commands, std::string_view name);
 
-/// Whether the library has registered this command for tables, sequences, tokens or consumers. Lists of commands leave these out.
+/// Whether the library has registered this command for tables, transactions, sequences, tokens or consumers. Lists of commands leave these out.
 bool is_hidden(const Commands& commands, std::string_view name);
 
 }  // namespace flotilla

@@ -300,6 +300,16 @@ std::optional<Error> DbImpl::refuse() const {
 
 void DbImpl::command(std::string_view name, std::span<const std::string_view> args, member::Done done,
                      const CallOptions& call, std::uint64_t until) {
+  if (is_transaction_command(name) && !declarations_.writable.empty()) {
+    return done(
+        fail(Errc::invalid_argument,
+             fmt::format("the command {} cannot be called directly. Use transact(), or POST /batch/commit", name)));
+  }
+  submit(name, args, std::move(done), call, until);
+}
+
+void DbImpl::submit(std::string_view name, std::span<const std::string_view> args, member::Done done,
+                    const CallOptions& call, std::uint64_t until) {
   if (auto refused = refuse()) return done(fail(std::move(*refused)));
   ++commands_passed;
   if (!call.caller.name().empty()) return command_for(call, name, args, std::move(done), until);

@@ -45,6 +45,9 @@ class DbImpl {
 
   void command(std::string_view name, std::span<const std::string_view> args, member::Done done,
                const CallOptions& call, std::uint64_t until = 0);
+  /// Does the same, but also for the commands that commit transactions.
+  void submit(std::string_view name, std::span<const std::string_view> args, member::Done done, const CallOptions& call,
+              std::uint64_t until = 0);
   void barrier(IndexCompletion done, const CallOptions& call, Index at_least = {});
   Result<ReadTxn> read_local();
   /// Returns the log time of the newest applied entry, or 0 if the member no longer works.

@@ -391,6 +391,18 @@ Result<KeyStart> key_of_word(const TypeTree& stored, std::string_view word, bool
   return fail(Errc::invalid_argument, value ? "The key lacks a field" : value.error().message());
 }
 
+Result<KeyStart> key_of_json(const TypeTree& stored, JsonView key, bool is_last) {
+  const TypeTree type = is_last ? stored : with_folded_texts(stored);
+  const ValueSource source{.subject = "The key"};
+  const bool has_parts = key.is_array() || (key.is_object() && !key.bytes());
+  const Result<Bytes> value =
+      !type.has_fields() || type.parts.empty() ? encode_json(type, key, source)
+      : has_parts                              ? value_of_key_word(type, key.raw())
+                  : encode_json(type.parts[0], key, source).map([](const Bytes& part) { return '\x91' + part; });
+  if (auto start = value ? key_of_value(type, *value, is_last) : std::nullopt) return std::move(*start);
+  return fail(Errc::invalid_argument, value ? "The key lacks a field" : value.error().message());
+}
+
 std::optional<KeyStart> key_of_value(const TypeTree& type, std::string_view value, bool is_last) {
   ValueReader in(value);
   KeyWriter out;

@@ -20,6 +20,8 @@ using detail::TypeTree;
 std::optional<KeyStart> key_of_value(const TypeTree& type, std::string_view value, bool is_last);
 /// Does the same for an argument of a command line or a part of a URL.
 Result<KeyStart> key_of_word(const TypeTree& type, std::string_view word, bool is_last);
+/// Does the same for JSON, in which a text has its quotes and a number has none.
+Result<KeyStart> key_of_json(const TypeTree& type, JsonView key, bool is_last);
 
 /// Appends the next value as JSON. Returns false if it is not of the type.
 bool append_json(const TypePlace& place, ValueReader& in, detail::JsonStyle style, std::string& out);

@@ -15,7 +15,7 @@ namespace flotilla::detail {
 
 class QueryScope;  // src/state/txn/query_scope.hpp
 
-/// A live query runs again when something that it has read changes. Of these functions, only rights() and may_read() count as reads.
+/// A live query runs again when something that it has read changes. Of these functions, only check_name() counts as a read.
 struct Reading {
   /// The tables that the program has registered. They outlive the object of cache().
   static const decltype(Declarations::tables)& declared(const ReadTxn& txn);

@@ -95,9 +95,12 @@ class RecordedTable {
   /// that index. A key of several parts is a JSON array, an object with the names of its fields, or its first part alone.
   /// A text that stands alone has no quotes. Error: invalid_argument.
   [[nodiscard]] Result<StoredRange> select(std::optional<std::string_view> key, std::string_view index = {}) const;
+  /// For the library: the same for a key that is valid JSON.
+  [[nodiscard]] Result<StoredRange> select_json(std::optional<std::string_view> key, std::string_view index = {}) const;
 
  private:
   struct Parts;
+  Result<StoredRange> select_key(std::optional<std::string_view> key, std::string_view index, bool is_json) const;
   explicit RecordedTable(std::shared_ptr<const Parts> parts);
   std::shared_ptr<const Parts> parts_;
   detail::JsonStyle style_ = detail::JsonStyle::stored;

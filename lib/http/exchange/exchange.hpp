@@ -183,6 +183,7 @@ asio::awaitable<void> answer_tables(Exchange& exchange);
 asio::awaitable<void> answer_rows(Exchange& exchange);
 asio::awaitable<void> answer_change(Exchange& exchange);
 asio::awaitable<void> answer_batch(Exchange& exchange);
+asio::awaitable<void> answer_transaction(Exchange& exchange);
 asio::awaitable<void> answer_commands(Exchange& exchange);
 asio::awaitable<void> answer_query(Exchange& exchange);
 asio::awaitable<void> answer_sql(Exchange& exchange);

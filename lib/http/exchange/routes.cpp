@@ -102,6 +102,8 @@ constexpr std::array all_routes{
     Route("GET", "/live", RouteAccess::anybody(), answer_live),  // its first message has the token
     Route("POST", "/commands/{name}", RouteAccess::any_token(), answer_commands),
     Route("POST", "/batch", RouteAccess::any_token(), answer_batch),
+    Route("POST", "/batch/read", RouteAccess::any_token(), answer_transaction),
+    Route("POST", "/batch/commit", RouteAccess::any_token(), answer_transaction),
     Route("GET, HEAD", "/commands", RouteAccess::any_token(), answer_commands),
     Route("GET, HEAD", "/openapi.json", RouteAccess::any_token(), answer_commands),
     Route("GET, HEAD", "/schema", RouteAccess::any_token(), answer_schema),

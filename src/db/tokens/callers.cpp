@@ -113,14 +113,15 @@ Result<state::CallerName> detail::Callers::admit(const Caller& caller, const Rea
   if (!token) return fail(token.error());
   // A standard table command needs no permission of its own. It is confined to the token's tables when it runs, so only
   // a token that may write nothing is refused here.
-  const bool is_confined = program.table_commands.contains(command);
+  const bool is_transaction = is_transaction_command(command) && !program.writable.empty();
+  const bool is_confined = is_transaction || program.table_commands.contains(command);
   if (command == tokens_command_1_2) {
     if (auto allowed = state::permit_token_change(caller.name(), token->rights, Args(args)); !allowed)
       return fail(allowed.error());
   } else if (!is_confined || token->rights.write.empty()) {
-    const Permission wanted =
-        is_confined ? Permission{Permission::Kind::write, args.empty() || command.ends_with("batch") ? "*" : args[0]}
-                    : Permission{Permission::Kind::command, command};
+    const bool names_table = !is_transaction && !args.empty() && !command.ends_with("batch");
+    const Permission wanted = is_confined ? Permission{Permission::Kind::write, names_table ? args[0] : "*"}
+                                          : Permission{Permission::Kind::command, command};
     if (auto allowed = state::permit(caller.name(), token->rights, wanted, nullptr); !allowed)
       return fail(allowed.error());
   }

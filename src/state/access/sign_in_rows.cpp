@@ -96,6 +96,14 @@ std::string caller_name(std::string_view issuer, std::string_view user) {
   return fmt::format("{}:{}", issuer, user);
 }
 
+std::optional<Error> refuse_transaction(std::string_view caller) {
+  if (!CallerParts::of(caller).user) return std::nullopt;
+  return Error(Errc::invalid_argument,
+               fmt::format("{}: a sign-in may not use transactions. They are for servers, so call a command or a query",
+                           detail::row_of(detail::Cause::missing_right).phrase),
+               detail::Cause::missing_right);
+}
+
 bool is_user_name(std::string_view user) {
   const auto is_control = [](char byte) { return static_cast<unsigned char>(byte) < ' ' || byte == '\x7f'; };
   return !user.empty() && user.size() <= user_bytes_max && std::ranges::none_of(user, is_control) &&

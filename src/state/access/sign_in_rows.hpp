@@ -22,6 +22,8 @@ struct CallerParts {
 };
 std::string caller_name(std::string_view issuer, std::string_view user);
 bool is_user_name(std::string_view user);
+/// Returns an error if the caller has a sign-in. Permissions are for whole tables, so one user could change the rows of all others.
+std::optional<Error> refuse_transaction(std::string_view caller);
 
 struct StoredSignIn {
   Bytes hash;

@@ -9,6 +9,7 @@
 
 #include "base/assert.hpp"
 #include "base/codec.hpp"
+#include "base/command_label.hpp"
 #include "flotilla/model/tokens.hpp"
 
 namespace flotilla::state {
@@ -17,6 +18,9 @@ namespace {
 constexpr std::uint64_t never = std::numeric_limits<std::uint64_t>::max();
 
 std::uint64_t hash_of(const CommandPayload& command) {
+  // The rerun of a transaction has other reads and writes, so only its label counts.
+  if (is_transaction_command(command.name) && !command.args.empty())
+    return ~XXH3_64bits(command.args[0].data(), command.args[0].size());
   return XXH3_64bits(command.content.data(), command.content.size());
 }
 

@@ -15,9 +15,12 @@ state::ReadersProgram& readers_program(const ReadTxn& txn) {
   return *program;
 }
 
-/// The query was admitted in the same transaction, so its token is valid.
+/// The query was admitted in the same transaction, so its token is valid. A live query depends on that token since then, and the
+/// checks of a transaction must not.
 model::Rights rights_of_reader(const ReadTxn& txn) {
-  return state::rights_of_caller(txn.table(state::tokens_table), txn.caller());
+  const std::string_view caller = txn.caller();
+  const Reading::Unnoticed unnoticed(txn);
+  return state::rights_of_caller(txn.table(state::tokens_table), caller);
 }
 
 }  // namespace

@@ -202,6 +202,15 @@ JsonRow RecordedTable::json(std::string_view key, std::optional<std::string_view
 }
 
 Result<StoredRange> RecordedTable::select(std::optional<std::string_view> key, std::string_view index) const {
+  return select_key(key, index, false);
+}
+
+Result<StoredRange> RecordedTable::select_json(std::optional<std::string_view> key, std::string_view index) const {
+  return select_key(key, index, true);
+}
+
+Result<StoredRange> RecordedTable::select_key(std::optional<std::string_view> key, std::string_view index,
+                                              bool is_json) const {
   if (parts_->stored.is_moving() && parts_->stored.step->name == name()) {
     return fail(
         Errc::invalid_argument,
@@ -222,14 +231,17 @@ Result<StoredRange> RecordedTable::select(std::optional<std::string_view> key, s
     range = {.table = index_table(name(), index), .is_index = true, .is_unique = stored->is_unique};
   }
   if (!key) return range;
-  auto start = encoding::key_of_word(index_type ? *index_type : parts_->key, *key, !range.is_index);
+  const state::TypeTree& type = index_type ? *index_type : parts_->key;
+  auto start = is_json ? encoding::key_of_json(type, encoding::JsonView(*key), !range.is_index)
+                       : encoding::key_of_word(type, *key, !range.is_index);
   range.is_one_row = start && start->is_whole && !range.is_index;
   const bool is_one_text = range.is_one_row && parts_->key.is_one_text();
   const Bytes stored_empty_text(1, '\0');
   if (!start || (is_one_text && start->bytes == stored_empty_text)) {
     return fail(Errc::invalid_argument,
                 fmt::format("{} is no key of {}, nor the first parts of one. Its keys have the type {}{}",
-                            in_quotes(*key), range.table, range.is_index ? stored->key_type : parts_->stored.key_type,
+                            is_json ? printable(key->substr(0, key_bytes_max)) : in_quotes(*key), range.table,
+                            range.is_index ? stored->key_type : parts_->stored.key_type,
                             start ? "" : ". " + start.error().message()));
   }
   range.low = is_one_text && start->bytes.empty() ? stored_empty_text : start->bytes;

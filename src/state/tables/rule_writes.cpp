@@ -151,6 +151,23 @@ std::vector<Bytes> rule_keys_at(detail::IndexKeys& rule_keys, std::size_t rule) 
 
 }  // namespace
 
+detail::IndexKeys keys_of_row(const detail::OpenTable& table, KeyValue pair, RulesWanted wanted) {
+  const detail::TableDeclaration& declared = *find_table(running_program(), table.name());
+  detail::IndexKeys keys;
+  const auto add = [&](std::optional<std::size_t> position, const auto& compute) {
+    if (!position) return;
+    std::vector<Bytes> computed;
+    compute(pair.first, pair.second, computed);
+    for (Bytes& one : computed) keys.emplace_back(*position, std::move(one));
+  };
+  for (const auto& index : declared.indexes) add(table.maintained(index.name, pair.first), index.add_keys);
+  for (const auto& rule : declared.rules) {
+    if (wanted == RulesWanted::all || rule.kind == RuleKind::total)
+      add(table.enforced(rule.name, pair.first), rule.add_rule_keys);
+  }
+  return keys;
+}
+
 RuleEnforcer::RuleEnforcer(const detail::OpenTable& table) : plain_(table), known_(table.known()) {
   plain_.has_rules_ = false;
 }
@@ -181,25 +198,13 @@ void RuleEnforcer::clear() const {
 }
 
 std::optional<detail::IndexKeys> RuleEnforcer::stored_keys(std::string_view key) const {
-  const detail::TableDeclaration& declared = *find_table(running_program(), plain_.name());
   const auto row = plain_.rows().get(key);
   if (!row) return std::nullopt;  // the index that led here was wrong
-  detail::IndexKeys keys;
-  const auto add = [&](std::optional<std::size_t> position, const auto& compute) {
-    if (!position) return;
-    std::vector<Bytes> computed;
-    compute(key, *row, computed);
-    for (Bytes& one : computed) keys.emplace_back(*position, std::move(one));
-  };
   try {
-    for (const auto& index : declared.indexes) add(plain_.maintained(index.name, key), index.add_keys);
-    for (const auto& rule : declared.rules) {
-      if (rule.kind == RuleKind::total) add(plain_.enforced(rule.name, key), rule.add_rule_keys);
-    }
+    return keys_of_row(plain_, {key, *row}, RulesWanted::totals);
   } catch (...) {  // a row that cannot be read can still be removed
-    keys = plain_.search_keys(key);
+    return plain_.search_keys(key);
   }
-  return keys;
 }
 
 void RuleEnforcer::remove_without_cascade(std::string_view key) const {

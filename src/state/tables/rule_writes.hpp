@@ -28,6 +28,10 @@
 
 namespace flotilla::state {
 
+enum class RulesWanted : std::uint8_t { totals, all };
+/// Returns the keys that a stored pair has in the indexes and rules, by the registered declaration. Throws what its functions throw.
+detail::IndexKeys keys_of_row(const detail::OpenTable& table, KeyValue pair, RulesWanted wanted);
+
 class RuleEnforcer {
  public:
   explicit RuleEnforcer(const detail::OpenTable& table);

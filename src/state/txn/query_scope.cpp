@@ -69,6 +69,7 @@ bool QueryScope::is_over() {
 
 void QueryScope::count_reads(std::size_t count) {
   reads_ += count;
+  read_count_ += count;
   if (reads_ >= reads_between_checks) is_over();
   if (interruption_) throw std::runtime_error(interruption_->message());
 }
@@ -87,10 +88,12 @@ void QueryScope::opened(unsigned handle, std::string_view table) {
 void QueryScope::read_key(unsigned handle, std::string_view key) {
   CursorId cursor = 0;
   key = key.substr(0, key_bytes_max + 1);
-  moved(cursor, handle, {key, key});
+  announce(handle, key);
+  record(cursor, handle, {key, key});
 }
 
 void QueryScope::read_table(unsigned handle) {
+  announce(handle, std::nullopt);
   count_reads(1);
   if (records_ && handle != 0) whole_tables_.insert(names_.at(handle));
 }
@@ -98,6 +101,7 @@ void QueryScope::read_table(unsigned handle) {
 QueryScope::Visited* QueryScope::visited(CursorId& cursor, unsigned handle) {
   if (!records_ || handle == 0) return nullptr;
   if (cursor == 0 && visited_.size() == visited_max) {
+    if (overflowed_.empty()) overflowed_ = names_.at(handle);
     whole_tables_.insert(names_.at(handle));
     return nullptr;
   }
@@ -112,7 +116,16 @@ void QueryScope::limit(CursorId& cursor, unsigned handle, std::string_view low, 
   if (Visited* const keys = visited(cursor, handle)) keys->limit = {{}, Bytes(low), high};
 }
 
+void QueryScope::announce(unsigned handle, std::optional<std::string_view> key) const {
+  if (before_read) before_read(handle == 0 ? std::string_view() : names_.at(handle), key);
+}
+
 void QueryScope::moved(CursorId& cursor, unsigned handle, const Passed& passed) {
+  if (cursor == 0 || !visited_[cursor - 1].passed) announce(handle, std::nullopt);
+  record(cursor, handle, passed);
+}
+
+void QueryScope::record(CursorId& cursor, unsigned handle, const Passed& passed) {
   count_reads(1);
   Visited* const keys = visited(cursor, handle);
   if (keys == nullptr) return;
@@ -144,7 +157,7 @@ state::ReadSet QueryScope::take_reads() {
     // The span is empty if the cursor has visited only keys outside of its limits.
     if (span.contains(span.low)) spans.push_back(std::move(span));
   }
-  return {merged(std::move(spans)), is_incomplete_};
+  return {merged(std::move(spans)), is_incomplete_, overflowed_};
 }
 
 }  // namespace flotilla::detail

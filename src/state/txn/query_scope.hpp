@@ -59,9 +59,12 @@ class QueryScope {
   void reached(CursorId cursor, std::string_view key) noexcept;
   /// Counts reads, and throws if the query must stop.
   void count_reads(std::size_t count);
+  std::size_t read_count() const { return read_count_; }
 
   /// Set if the caller takes the result in parts. It sends one, or returns false while the caller has no room for it.
   std::function<bool(std::string_view)> offer_part;
+  /// If this is set, it may throw to refuse the read of one `key`, or without a key the first move of a cursor, or a count.
+  std::function<void(std::string_view table, std::optional<std::string_view> key)> before_read;
 
  private:
   struct Visited {
@@ -72,17 +75,21 @@ class QueryScope {
   };
   /// Returns nullptr if the read need not be recorded.
   Visited* visited(CursorId& cursor, unsigned handle);
+  void announce(unsigned handle, std::optional<std::string_view> key) const;
+  void record(CursorId& cursor, unsigned handle, const Passed& passed);
 
   TxnState& txn_;
   const std::string_view caller_;
   const StopReason stop_reason_;
   const bool records_;
   std::size_t reads_ = 0;  ///< since the last check
+  std::size_t read_count_ = 0;
   std::optional<Error> interruption_;
   std::map<unsigned, std::string> names_;  ///< of the tables, by handle
   std::set<std::string, std::less<>> whole_tables_;
   std::vector<Visited> visited_;
   bool is_incomplete_ = false;
+  std::string overflowed_;
 };
 
 }  // namespace flotilla::detail

@@ -69,6 +69,8 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   /// valid until the command ends.
   Result<void> act_for(const state::CallerName& caller, std::string_view command);
   std::string_view caller() const noexcept { return caller_; }
+  /// Returns the rights to which the running command is confined, if it is. From then on, the command must check them itself.
+  std::optional<model::Rights> take_confinement() { return std::exchange(confinement_, std::nullopt); }
   /// Makes the rest of the running command follow the rules of 0.1.0 (FORMAT.md#entries-of-010).
   void follow_0_1() noexcept {
     if (!std::exchange(follows_0_1_, true)) random_ = Random(Random(term_.value).next() ^ index_.value);

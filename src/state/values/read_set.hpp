@@ -25,6 +25,8 @@ struct ReadSet {
   std::vector<KeySpan> spans;  ///< sorted, and without overlaps
   /// Set if the query has also read something whose changes the feed does not report, such as the timers.
   bool is_incomplete = false;
+  /// The first table that has one span for all its keys only because there were too many reads; otherwise empty.
+  std::string overflowed = {};
 };
 
 }  // namespace flotilla::state

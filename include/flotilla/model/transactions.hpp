@@ -1,0 +1,129 @@
+// Optimistic transactions: ordinary functions that read declared tables and write their rows. Unlike a command, such a function
+// runs only in the caller's thread, and need not be deterministic. docs/transactions.md says when to use which.
+//
+//   commands.add(accounts).add(model::writable(accounts));
+//
+//   Result<int> left = db.transact([&](model::Transaction& txn) {
+//     Account account = accounts(txn).at(name);
+//     account.cents -= fee_from_another_service(account);
+//     txn.put(accounts, name, account);
+//     return account.cents;
+//   });
+#pragma once
+
+#include <optional>
+#include <string>
+#include <type_traits>
+#include <utility>
+
+#include "flotilla/db.hpp"
+#include "flotilla/detail/attempt.hpp"
+#include "flotilla/detail/row_writer.hpp"
+#include "flotilla/model/errors.hpp"
+#include "flotilla/model/table.hpp"
+#include "flotilla/typed.hpp"
+
+namespace flotilla::detail {
+
+/// What the function of DB::transact() gets. It must read before its first write, although a loop that has begun may continue.
+/// It may write each row only once. Breaking either rule throws model::Rejected.
+class Transaction {
+ public:
+  /// For the library.
+  explicit Transaction(Attempt& attempt) : attempt_(attempt) {}
+  Transaction(const Transaction&) = delete;
+  Transaction& operator=(const Transaction&) = delete;
+
+  /// Lets you write `accounts(txn)`.
+  operator Reader() const { return snapshot(); }  // NOLINT: meant to be implicit
+  /// For sql::select() and other functions that need a ReadTxn.
+  const ReadTxn& snapshot() const { return attempt_.snapshot(); }
+
+  /// Stores a row at the commit. Unique indexes and rules are checked then.
+  template <class Declared>
+  void put(const Declared& table, const typename Declared::Key& key, const typename Declared::Value& row) {
+    const OpenTable open = open_to_write(table);
+    const auto& formats = table.formats();
+    const std::size_t format = formats.format_of(open.tag().value_or(0));
+    Bytes stored_key = table.keys().write(open, key), value = formats.write(format, row);
+    if (stored_key.empty()) open.refuse_key();
+    if (format != formats.newest && encode_row_value(table.read_row(stored_key, value)) != encode_row_value(row))
+      refuse_until_migrated(open.name());
+    attempt_.write({std::string(open.name()), std::move(stored_key), std::move(value)});
+  }
+  /// Removes a row at the commit, if it exists.
+  template <class Declared>
+  void remove(const Declared& table, const typename Declared::Key& key) {
+    const OpenTable open = open_to_write(table);
+    if (Bytes stored_key = table.keys().write(open, key); !stored_key.empty())
+      attempt_.write({std::string(open.name()), std::move(stored_key), std::nullopt});
+  }
+
+ private:
+  template <class Declared>
+  OpenTable open_to_write(const Declared& table) {
+    const OpenTable open(attempt_.snapshot_for_schema().table(table.name()), table.opener());
+    attempt_.check_writable(open.name());
+    if (!open.is_recorded()) refuse_until_migrated(open.name());
+    return open;
+  }
+
+  Attempt& attempt_;
+};
+
+template <class T>
+struct ValueOfResult {
+  using Type = T;
+};
+template <class T>
+struct ValueOfResult<Result<T>> {
+  using Type = T;
+};
+
+template <class F>
+requires std::is_invocable_v<F&, Transaction&>
+struct Transact<F> {
+  using Returned = std::remove_cvref_t<std::invoke_result_t<F&, Transaction&>>;
+  using R = typename ValueOfResult<Returned>::Type;
+
+  static Result<R> run(DB& db, F& function, const CallOptions& options) {
+    const auto encoded = [&function](Attempt& attempt) -> Result<Bytes> {
+      Transaction txn(attempt);
+      if constexpr (std::is_void_v<Returned>) {
+        return function(txn), Bytes();
+      } else {
+        return Result<R>(function(txn)).map([](const auto&... value) { return (Bytes() + ... + encode_value(value)); });
+      }
+    };
+    if constexpr (std::is_void_v<R>) {
+      return transact(db, "C++", encoded, options).map([](const Bytes&) {});
+    } else {
+      static_assert(!has_view<R>(), "a transaction returns a copy: use std::string instead of std::string_view");
+      // A lambda has no name that would survive a new build, so the type of its result stands for it.
+      static const std::string label = "C++ " + type_text<R>();
+      return CallOf<R>::result(transact(db, label, encoded, options));
+    }
+  }
+};
+
+}  // namespace flotilla::detail
+
+namespace flotilla::model {
+
+using Transaction = detail::Transaction;
+
+/// Returns what lets transactions write these tables, also those of HTTP clients. They bypass the checks in your commands, but
+/// not the indexes and rules. Register the tables themselves too.
+template <IsDeclaration First, IsDeclaration... More>
+Commands writable(const First& table, const More&... more) {
+  Commands commands;
+  const auto add = [&commands]<class Declared>(const Declared& one) {
+    detail::add_writable(commands, one.name());
+    if constexpr (Declared::has_origin) detail::add_writable(commands, one.keys().origin.name);
+  };
+  add(table);
+  (add(more), ...);
+  return commands;
+}
+
+}  // namespace flotilla::model
