@@ -4,8 +4,9 @@ import math
 import secrets
 import time
 import uuid
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
-from typing import Any, Literal
+from typing import Any, Literal, TypeVar
 
 from . import _json
 from ._errors import Error
@@ -14,7 +15,9 @@ from ._http import Parameters, Request, header_value, path_of
 from ._sql import Rows, sql_request
 from ._streams import Answer, Change, Listing, LiveQuery, Source, Watch
 from ._tables import Row, Selection, Tables
+from ._transactions import Attempt, Transacting
 
+T = TypeVar("T")
 Consistency = Literal["linearizable", "local"] | int
 Text = str | bytes | bytearray | memoryview
 
@@ -44,6 +47,11 @@ class Calls:
         parameters: Parameters = {"typed": "", **self._style}
         request = Request("POST", path_of("commands", name), parameters, _json.encode(args), _id(request_id))
         return (await self.cluster.ask(request, self.cluster.search(timeout))).json()["result"]
+
+    async def transact(self, function: Callable[[Attempt], Awaitable[T]], label: str, request_id: str | None,
+                       timeout: Timeout | None) -> T:
+        transacting = Transacting(self.cluster, self._style, label, _id(request_id), request_id is not None)
+        return await transacting.run(function, self.cluster.search(timeout).left())
 
     async def query(self, name: str, *args: object, consistency: Consistency = "linearizable",
                     timeout: Timeout | None = None) -> Any:
@@ -116,7 +124,7 @@ class Calls:
 
     async def put(self, table: str, key: Text, value: Text, *, request_id: str | None = None,
                   timeout: Timeout | None = None) -> None:
-        """Sets the value of a key, as call() would. A table of the stored schema changes only through commands."""
+        """Sets the value of a key, as call() would. A table of the stored schema needs a command or transact()."""
         path = path_of("tables", table, _json.to_bytes(key))
         request = Request("PUT", path, {}, _json.to_bytes(value), _id(request_id))
         await self.cluster.ask(request, self.cluster.search(timeout))

@@ -32,6 +32,12 @@ class Unavailable(Error):
     __module__ = "flotilla.remote"
 
 
+class Conflict(Error):
+    """A transaction has had no effect, because what it read kept changing. The message names the row or range."""
+
+    __module__ = "flotilla.remote"
+
+
 class OutcomeUnknown(Error):
     """The write may have taken effect, or may still do so. To find out, repeat it with this `request_id`."""
 

@@ -19,10 +19,14 @@ class Rows(list[tuple[Any, ...]]):
         self.types: list[str] = result.get("types", ["any"] * len(self.columns))  # members before 1.3 send none
 
 
-def sql_request(statement: str, args: Iterable[object], parameters: Parameters, seconds: float) -> Request:
+def sql_fields(statement: str, args: Iterable[object]) -> dict[str, object]:
     if not isinstance(statement, str):
         raise TypeError(f"a statement is a str, not {type(statement).__name__}")
-    body = _json.encode({"sql": statement, "args": [_parameter(value) for value in args]})
+    return {"sql": statement, "args": [_parameter(value) for value in args]}
+
+
+def sql_request(statement: str, args: Iterable[object], parameters: Parameters, seconds: float) -> Request:
+    body = _json.encode(sql_fields(statement, args))
     return Request("POST", "/sql", {**parameters, "timeout": f"{max(1, math.ceil(seconds * 1000))}ms"}, body)
 
 

@@ -10,19 +10,20 @@ import contextlib
 import functools
 import ssl
 import weakref
-from collections.abc import Callable, Coroutine, Iterable
+from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
 
 from ._asyncio_network import AsyncioNetwork
 from ._calls import Calls, SignIn
-from ._errors import Denied, Error, OutcomeUnknown, Unavailable
+from ._errors import Conflict, Denied, Error, OutcomeUnknown, Unavailable
 from ._failover import Cluster, Timeout
 from ._sql import Rows
 from ._streams import Answer, Change, Source
 from ._tables import Row
+from ._transactions import Attempt, Writes, label_of
 
-__all__ = ["Answer", "Change", "Client", "Denied", "Error", "OutcomeUnknown", "Row", "Rows", "SignIn", "Stream",
-           "Unavailable"]
+__all__ = ["Answer", "Change", "Client", "Conflict", "Denied", "Error", "OutcomeUnknown", "Row", "Rows", "SignIn",
+           "Stream", "Transaction", "Unavailable"]
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -97,6 +98,28 @@ def _streaming(function: Callable[Concatenate[Calls, P], Source[T]]) -> Callable
     return method
 
 
+def _reading(function: Callable[Concatenate[Attempt, P], Coroutine[Any, Any, T]]
+             ) -> Callable[Concatenate["Transaction", P], Coroutine[Any, Any, T]]:
+    @functools.wraps(function)
+    async def method(self: "Transaction", /, *args: P.args, **options: P.kwargs) -> T:
+        async with self._turn:
+            return await function(self._attempt, *args, **options)
+    return method
+
+
+class Transaction(Writes):
+    """See flotilla.remote.Transaction. Its reads are awaited, and run one after the other. Its writes are not."""
+
+    def __init__(self, attempt: Attempt) -> None:
+        super().__init__(attempt)
+        self._turn = asyncio.Lock()
+
+    get = _reading(Attempt.get)
+    get_many = _reading(Attempt.get_many)
+    rows = _reading(Attempt.rows)
+    sql = _reading(Attempt.sql)
+
+
 class Client:
     """See flotilla.remote.Client. It belongs to one event loop, whose tasks may all use it at the same time.
 
@@ -120,6 +143,12 @@ class Client:
     issue_sign_in = _awaiting(Calls.issue_sign_in)
     end_sign_ins = _awaiting(Calls.end_sign_ins)
     sign_out = _awaiting(Calls.sign_out)
+
+    async def transact(self, function: Callable[..., Awaitable[T]], *args: object, request_id: str | None = None,
+                       timeout: Timeout | None = None) -> T:
+        """Awaits `function(txn, *args)` as a transaction. See flotilla.remote.Client.transact()."""
+        return await self._calls.transact(lambda attempt: function(Transaction(attempt), *args), label_of(function),
+                                          request_id, timeout)
 
     async def close(self) -> None:
         """Ends all streams, and closes the connections. A call that has begun makes no further attempt."""

@@ -6,6 +6,7 @@
             print(answer.value)
 """
 import functools
+import inspect
 import ssl
 import threading
 import weakref
@@ -14,14 +15,15 @@ from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
 
 from ._blocking_network import BlockingNetwork, run
 from ._calls import Calls, SignIn
-from ._errors import Denied, Error, OutcomeUnknown, Unavailable
+from ._errors import Conflict, Denied, Error, OutcomeUnknown, Unavailable
 from ._failover import Cluster, Timeout
 from ._sql import Rows
 from ._streams import Answer, Change, Source
 from ._tables import Row
+from ._transactions import Attempt, Writes, label_of
 
-__all__ = ["Answer", "Change", "Client", "Denied", "Error", "OutcomeUnknown", "Row", "Rows", "SignIn", "Stream",
-           "Unavailable"]
+__all__ = ["Answer", "Change", "Client", "Conflict", "Denied", "Error", "OutcomeUnknown", "Row", "Rows", "SignIn",
+           "Stream", "Transaction", "Unavailable"]
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -84,6 +86,28 @@ def _streaming(function: Callable[Concatenate[Calls, P], Source[T]]) -> Callable
     return method
 
 
+def _reading(function: Callable[Concatenate[Attempt, P], Coroutine[Any, Any, T]]
+             ) -> Callable[Concatenate["Transaction", P], T]:
+    @functools.wraps(function)
+    def method(self: "Transaction", /, *args: P.args, **options: P.kwargs) -> T:
+        with self._turn:
+            return run(function(self._attempt, *args, **options))
+    return method
+
+
+class Transaction(Writes):
+    """What the function of Client.transact() gets. All of its reads see one state of the database."""
+
+    def __init__(self, attempt: Attempt) -> None:
+        super().__init__(attempt)
+        self._turn = threading.Lock()
+
+    get = _reading(Attempt.get)
+    get_many = _reading(Attempt.get_many)
+    rows = _reading(Attempt.rows)
+    sql = _reading(Attempt.sql)
+
+
 class Client:
     """Calls a cluster, and moves to another member if one fails. Several threads may use it.
 
@@ -109,6 +133,20 @@ class Client:
     issue_sign_in = _blocking(Calls.issue_sign_in)
     end_sign_ins = _blocking(Calls.end_sign_ins)
     sign_out = _blocking(Calls.sign_out)
+
+    def transact(self, function: Callable[..., T], *args: object, request_id: str | None = None,
+                 timeout: Timeout | None = None) -> T:
+        """Runs `function(txn, *args)` as a transaction, at most once in effect, and returns its result.
+
+        The function runs again if what it has read is out of date, and too many such attempts raise Conflict. With a
+        `request_id`, a repeated call returns the first result as JSON has it, or raises the first failure.
+        """
+        async def attempt(its: Attempt) -> T:
+            result = function(Transaction(its), *args)
+            if inspect.isawaitable(result) or inspect.isgenerator(result):
+                raise TypeError("a transaction must end when its function returns. For `async def`, use flotilla.aio")
+            return result
+        return run(self._calls.transact(attempt, label_of(function), request_id, timeout))
 
     def close(self) -> None:
         """Ends all streams, and closes the connections. A call that has begun makes no further attempt."""

@@ -50,3 +50,15 @@ export function argumentOf(value, shape, named) {
     return part === undefined ? part : argumentOf(part, partShape, named);
   });
 }
+
+/**
+ * @param {string} sql
+ * @param {readonly unknown[]} args
+ */
+export function checkStatement(sql, args) {
+  if (typeof sql !== 'string' || !Array.isArray(args)) throw new TypeError('a statement is a string with an array of arguments');
+  // These would arrive as text, and silently match nothing.
+  if (args.some((one) => one instanceof Date || (typeof one === 'number' && !Number.isFinite(one)))) {
+    throw new TypeError('an argument of a statement cannot be NaN, infinite or a Date. For a time, pass date.toISOString()');
+  }
+}

@@ -1,8 +1,9 @@
 /** @import { ArgsAnd, CallOptions, ClientOptions, Functions, LiveQuery, Observer } from './types.js' */
+/** @import { Transaction } from './transactions.js' */
 /** @import { QueryOptions, Question, Rows, SqlValue, Untyped } from './types.js' */
-import { argumentOf } from './arguments.js';
+import { argumentOf, checkStatement } from './arguments.js';
 import { CallQueue } from './calls.js';
-import { Cluster } from './cluster.js';
+import { checkTimeout, Cluster } from './cluster.js';
 import { FlotillaError, isOfToken, signedOut } from './errors.js';
 import { headerValue, isBrowser } from './http.js';
 import { stringify } from './json.js';
@@ -12,6 +13,7 @@ import { newRequestId } from './request_id.js';
 import { fitsSocket, openSocket } from './socket.js';
 import { openStreams } from './streams.js';
 import { Tokens } from './tokens.js';
+import { Transacting } from './transactions.js';
 import { absent, isObject, typed, untyped } from './values.js';
 
 /**
@@ -44,11 +46,7 @@ function pathOf(kind, name) {
  * @returns {Question}
  */
 function statementOf(sql, args) {
-  if (typeof sql !== 'string' || !Array.isArray(args)) throw new TypeError('a statement is a string with an array of arguments');
-  // These would arrive as text, and silently match nothing.
-  if (args.some((one) => one instanceof Date || (typeof one === 'number' && !Number.isFinite(one)))) {
-    throw new TypeError('an argument of a statement cannot be NaN, infinite or a Date. For a time, pass date.toISOString()');
-  }
+  checkStatement(sql, args);
   const fields = `"sql":${JSON.stringify(sql)},"args":${stringify(args)}`;
   return { path: '/sql', parameters: {}, body: `{${fields}}`, fields };
 }
@@ -104,6 +102,32 @@ export class Client {
     this.#checkUsable();
     const request = { path, parameters: { typed: 'true', ...this.#style }, body, requestId, fields };
     return this.#convert('commands', name, await this.#calls.add(request, options));
+  }
+
+  /**
+   * Runs a function as a transaction, at most once in effect, and returns its result. The function runs again if what it has
+   * read is out of date. With a `requestId`, a repeated call returns the first result as JSON has it, or throws the first failure.
+   * @template T
+   * @param {(txn: Transaction) => T | Promise<T>} run
+   * @param {CallOptions} [options]
+   * @returns {Promise<T>}
+   */
+  async transact(run, options = {}) {
+    if (typeof run !== 'function') throw new TypeError('transact() takes a function, such as async (txn) => { ... }');
+    checkOptions(options, 'requestId', 'timeoutMs', 'signal');
+    const timeoutMs = checkTimeout(options.timeoutMs ?? this.#cluster.timeoutMs);
+    const requestId = headerValue('a request id', options.requestId ?? newRequestId());
+    const transacting = new Transacting({
+      read: (body, limits) => {
+        this.#checkUsable();
+        return this.#queries.ask(() => ({ path: '/batch/read', parameters: this.#style, body }), limits);
+      },
+      commit: (body, id, limits) => {
+        this.#checkUsable();
+        return this.#calls.add({ path: '/batch/commit', parameters: {}, body, requestId: id }, limits);
+      },
+    }, { requestId, isRepeatable: options.requestId !== undefined, timeoutMs, signal: options.signal });
+    return transacting.run(run);
   }
 
   /**

@@ -38,6 +38,11 @@ export class Unavailable extends FlotillaError {
   name = 'Unavailable';
 }
 
+/** A transaction has had no effect, because what it read kept changing. The message names the row or range. */
+export class Conflict extends FlotillaError {
+  name = 'Conflict';
+}
+
 /** The command may have taken effect. Repeat it with `requestId` to find out. */
 export class OutcomeUnknown extends FlotillaError {
   name = 'OutcomeUnknown';

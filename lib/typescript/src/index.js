@@ -1,5 +1,5 @@
 export { Client } from './client.js';
-export { Denied, FlotillaError, OutcomeUnknown, Rejected, Unavailable } from './errors.js';
+export { Conflict, Denied, FlotillaError, OutcomeUnknown, Rejected, Unavailable } from './errors.js';
 export { newRequestId } from './request_id.js';
 export { bytesOf } from './text.js';
 
@@ -7,6 +7,7 @@ export { bytesOf } from './text.js';
 /** @typedef {import('./types.js').QueryOptions} QueryOptions */
 /** @typedef {import('./types.js').LiveQuery} LiveQuery */
 /** @typedef {import('./types.js').Rows} Rows */
+/** @typedef {import('./transactions.js').Transaction} Transaction */
 /** @typedef {import('./types.js').SqlValue} SqlValue */
 /**
  * @template T

@@ -43,5 +43,5 @@ function stringifyNumber(value) {
   if (Math.abs(value) > Number.MAX_SAFE_INTEGER && Math.abs(value) <= 2 ** 64) {
     throw new RangeError(`the number ${value} may have been rounded. Pass it as a bigint`);
   }
-  return String(value);
+  return Object.is(value, -0) ? '-0' : String(value);
 }

@@ -31,6 +31,17 @@ export interface QueryOptions {
   signal?: AbortSignal | undefined;
 }
 
+/** Selects the rows with from <= key < to, in the order of their table or of an index. */
+export interface RangeOptions {
+  /** Only the rows whose key, or key in the index, begins with these parts. */
+  key?: unknown;
+  index?: string;
+  from?: unknown;
+  to?: unknown;
+  reverse?: boolean;
+  limit?: number;
+}
+
 export interface Observer<T> {
   /** Gets the current result, and each new one. `index` is the last log entry that it reflects. */
   onResult(value: T, from: { index: number; member: string }): void;

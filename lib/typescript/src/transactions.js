@@ -1,0 +1,267 @@
+// Optimistic transactions (docs/http.md#transactions).
+//
+// Invariant: commit n of a transaction has the request id ID/n, and is sent only after the log has answered commit n - 1 with a
+// conflict. So at most one of them takes effect, and a rerun with the same id finds it.
+/** @import { CallOptions, RangeOptions, Rows, SqlValue } from './types.js' */
+import { checkStatement } from './arguments.js';
+import { Conflict, FlotillaError, OutcomeUnknown, Rejected, Unavailable } from './errors.js';
+import { stringify } from './json.js';
+import { isObject, untyped } from './values.js';
+import { wait } from './waiting.js';
+
+const conflictsMax = 50;
+
+/**
+ * @typedef {object} Requests
+ * @property {(body: string, limits: CallOptions) => Promise<unknown>} read
+ * @property {(body: string, requestId: string, limits: CallOptions) => Promise<unknown>} commit
+ */
+/** @typedef {{ rows: unknown[], basis: string, index: number }} Found */
+
+/**
+ * @param {unknown} failure
+ * @returns {failure is Rejected}
+ */
+function isConflict(failure) {
+  return failure instanceof Rejected && failure.name === 'transaction_conflict';
+}
+
+/** One run of a transaction's function. */
+class Attempt {
+  basis = '';
+  /** The log entry that the last read has seen. */
+  index = 0;
+  /** @type {string[]} as JSON */
+  writes = [];
+  /**
+   * That of a read. The basis lacks what that read has seen, so it counts even if the function has caught it.
+   * @type {{ reason: unknown } | undefined}
+   */
+  failure;
+  hasEnded = false;
+  /** @type {Promise<unknown>} Reads take turns, because each one extends the basis of the last. */
+  reads = Promise.resolve();
+  #send;
+
+  /** @param {(body: string) => Promise<unknown>} send */
+  constructor(send) {
+    this.#send = send;
+  }
+
+  /** @param {object} fields */
+  read(fields) {
+    this.#checkRunning();
+    if (this.writes.length > 0) {
+      throw new FlotillaError('a transaction must read before its first write, because it does not see its own writes. Move this read up',
+        'invalid_argument');
+    }
+    const rest = stringify(fields).slice(1);
+    const found = this.reads.then(async () => {
+      if (this.failure) throw this.failure.reason;
+      const answer = /** @type {Found} */ (await this.#send(`{"basis":"${this.basis}",${rest}`));
+      ({ basis: this.basis, index: this.index } = answer);
+      return answer;
+    });
+    this.reads = found.catch((reason) => { this.failure ??= { reason }; });
+    return found;
+  }
+
+  /** @param {object} fields */
+  write(fields) {
+    this.#checkRunning();
+    if (Object.values(fields).some((one) => one === undefined || one instanceof Promise)) {
+      throw new TypeError('a key or a row cannot be undefined or a promise');
+    }
+    this.writes.push(stringify(fields));
+  }
+
+  #checkRunning() {
+    if (this.hasEnded) throw new FlotillaError('this transaction has ended. Await all of its work in its function', 'invalid_argument');
+  }
+}
+
+/** What the function of Client.transact() gets. All of its reads see one state of the database. */
+export class Transaction {
+  #attempt;
+
+  /** @param {Attempt} attempt */
+  constructor(attempt) {
+    this.#attempt = attempt;
+  }
+
+  /**
+   * Returns the row of a key, or undefined. A key of several parts is an array or an object.
+   * @template [Row=unknown]
+   * @param {string} table
+   * @param {unknown} key
+   * @returns {Promise<Row | undefined>}
+   */
+  async get(table, key) {
+    return /** @type {Row | undefined} */ ((await this.getMany(table, [key]))[0]);
+  }
+
+  /**
+   * Returns a row or undefined for each key, in one request.
+   * @template [Row=unknown]
+   * @param {string} table
+   * @param {readonly unknown[]} keys
+   * @returns {Promise<(Row | undefined)[]>}
+   */
+  async getMany(table, keys) {
+    const { rows } = await this.#attempt.read({ table, keys });
+    return rows.map((row) => isObject(row) ? /** @type {Row} */ (untyped(row.value)) : undefined);
+  }
+
+  /**
+   * @template [Row=unknown], [Key=unknown]
+   * @param {string} table
+   * @param {RangeOptions} [range]
+   * @returns {Promise<{ key: Key, value: Row }[]>}
+   */
+  async rows(table, range = {}) {
+    // Without its key, the read would select all rows.
+    if (!isObject(range) || ('key' in range && range.key === undefined)) throw new TypeError('a range is an object whose `key` is not undefined');
+    return /** @type {{ key: Key, value: Row }[]} */ (untyped((await this.#attempt.read({ ...range, table })).rows));
+  }
+
+  /**
+   * Runs a read-only statement on declared tables, with one argument for each `?`.
+   * @param {string} statement
+   * @param {readonly (SqlValue | boolean)[]} [args]
+   * @returns {Promise<Rows>}
+   */
+  async sql(statement, args = []) {
+    checkStatement(statement, args);
+    const { columns, types, rows } = /** @type {Required<Rows>} */ (untyped(await this.#attempt.read({ sql: statement, args })));
+    return { columns, types, rows };
+  }
+
+  /**
+   * Stores a row at the commit. Read before the first write, and write each row only once.
+   * @param {string} table
+   * @param {unknown} key
+   * @param {unknown} row
+   */
+  put(table, key, row) {
+    this.#attempt.write({ table, key, value: row });
+  }
+
+  /**
+   * Removes a row at the commit, if it exists.
+   * @param {string} table
+   * @param {unknown} key
+   */
+  remove(table, key) {
+    this.#attempt.write({ table, key, remove: true });
+  }
+}
+
+/** One call of transact(). */
+export class Transacting {
+  #requests;
+  #options;
+  #deadline;
+  #commits = 0;
+
+  /**
+   * @param {Requests} requests
+   * @param {object} options
+   * @param {string} options.requestId
+   * @param {boolean} options.isRepeatable the caller has chosen the id, and may have used it before
+   * @param {number} options.timeoutMs
+   * @param {AbortSignal | undefined} options.signal
+   */
+  constructor(requests, options) {
+    this.#requests = requests;
+    this.#options = options;
+    this.#deadline = performance.now() + options.timeoutMs;
+  }
+
+  /**
+   * @template T
+   * @param {(txn: Transaction) => T | Promise<T>} run
+   * @returns {Promise<T>}
+   */
+  async run(run) {
+    const { timeoutMs, signal = new AbortController().signal } = this.#options;
+    for (let conflicts = 1; ; ++conflicts) {
+      signal.throwIfAborted();
+      const begun = performance.now();
+      const ending = await this.#attempt(run);
+      if ('result' in ending) return /** @type {T} */ (ending.result);
+      const spentMs = performance.now() - begun;
+      const pauseMs = conflicts === 1 ? 0 : Math.random() * Math.min(spentMs * 2 ** Math.min(conflicts - 1, 6), 1000);
+      // An attempt that the deadline cuts short would leave its outcome unknown.
+      if (conflicts === conflictsMax || performance.now() + pauseMs + 2 * spentMs + timeoutMs / 10 > this.#deadline) {
+        throw new Conflict(`the transaction has had no effect, because each of its ${conflicts} attempts conflicted, the last one in ` +
+          `${String(ending.conflict.data[0])}. Change rows that many callers share in a command, or keep sums in a total`, 'timeout');
+      }
+      await wait(pauseMs, signal);
+    }
+  }
+
+  #limits() {
+    const timeoutMs = this.#deadline - performance.now();
+    if (timeoutMs <= 0) throw new Unavailable('the transaction has not ended within its timeout, and has had no effect', 'timeout');
+    return { timeoutMs, signal: this.#options.signal };
+  }
+
+  /**
+   * @param {(txn: Transaction) => unknown} run
+   * @returns {Promise<{ result: unknown } | { conflict: Rejected }>}
+   */
+  async #attempt(run) {
+    const attempt = new Attempt((body) => this.#requests.read(body, this.#limits()));
+    const { isRepeatable } = this.#options;
+    let result, sent, failure;
+    try {
+      result = await run(new Transaction(attempt));
+      // In an array, so that undefined stays distinct from null.
+      if (attempt.writes.length > 0 || isRepeatable) sent = stringify(result === undefined ? [] : [result]);
+    } catch (reason) {
+      failure = { reason };
+    }
+    attempt.hasEnded = true;
+    await attempt.reads;
+    if (attempt.failure) {
+      const { reason } = failure = attempt.failure;
+      if (isConflict(reason)) return { conflict: reason };
+      // After these, a later call with this id may succeed.
+      if (!(reason instanceof FlotillaError) || ![400, 422].includes(reason.status)) throw reason;
+    }
+    if (!failure) {
+      if (sent === undefined) return { result };
+      const ending = await this.#commit(attempt, `"writes":[${attempt.writes.join()}],"result":${sent}`);
+      return 'result' in ending && stringify(ending.result === undefined ? [] : [ending.result]) === sent ? { result } : ending;
+    }
+    if (!isRepeatable) throw failure.reason;
+    // The function may have failed because an earlier call has committed. This then returns that call's result.
+    const { reason } = failure;
+    const message = String(reason).slice(0, 900).replace(/\p{Surrogate}/gu, '?');
+    return this.#commit(attempt, `"error":${stringify(message)}`).catch((error) => {
+      throw error instanceof FlotillaError && error.message.endsWith(message) ? reason : error;
+    });
+  }
+
+  /**
+   * @param {Attempt} attempt
+   * @param {string} fields
+   * @returns {Promise<{ result: unknown } | { conflict: Rejected }>}
+   */
+  async #commit(attempt, fields) {
+    const { requestId } = this.#options;
+    // The name of a function would be no stable label, because bundlers change it.
+    const body = `{"basis":"${attempt.basis}","label":"in JavaScript",${fields}}`;
+    for (;;) {
+      try {
+        const stored = await this.#requests.commit(body, `${requestId}/${++this.#commits}`, this.#limits());
+        return { result: /** @type {unknown[]} */ (untyped(stored))[0] };
+      } catch (failure) {
+        if (failure instanceof OutcomeUnknown) throw new OutcomeUnknown(requestId, failure.cause);
+        if (!isConflict(failure)) throw failure;
+        // A conflict from before this attempt's reads is one that the log remembers of an earlier call.
+        if (Number(failure.data[1]) > attempt.index) return { conflict: failure };
+      }
+    }
+  }
+}
