@@ -47,7 +47,7 @@ if with_servers
     soversion: '1', install: true, install_rpath: '$ORIGIN')
   # For the wheel (lib/python/bundle.py): the C interface and what it calls, in one file. It leaves out the Redis server and Lua.
   flotilla_python_shared = shared_library('flotilla-python', link_whole: flotilla_c_lib,
-    link_with: [http_lib, sql_lib, standard_lib, rows_lib], dependencies: db_dep,
+    link_with: [http_lib, sql_lib, standard_lib, rows_lib, table_file_lib], dependencies: db_dep,
     link_args: '-Wl,--version-script=' + meson.current_source_dir() / 'c.map', link_depends: 'c.map',
     build_rpath: '$ORIGIN', build_by_default: false)
   installed_targets = [flotilla_core_lib, flotilla_lib, flotilla_c_lib, flotilla_testing_lib, flotilla_shared,

@@ -5,7 +5,9 @@
 #include <tuple>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
+#include "flotilla/detail/type_text.hpp"
 #include "flotilla/detail/unicode.hpp"
 #include "flotilla/encoding.hpp"
 
@@ -203,6 +205,27 @@ bool has_only_utf8(const TypeTree& type, std::string_view value) {
   };
   NumberWalk{ValueReader(value), [](const TypeTree&, std::int64_t) {}, check}.value(type, nullptr);
   return holds;
+}
+
+std::string meaning_of(const TypeTree& type) {
+  std::vector<std::string> notes;
+  for (const auto& [number, name] : type.names) notes.push_back(fmt::format("{}={}", number, name));
+  if (type.scale) notes.push_back(fmt::format("scale={}", *type.scale));
+  if (type.is_multi) notes.emplace_back("multi");
+  if (type.is_uuid) notes.emplace_back("uuid");
+  if (type.is_blob) notes.emplace_back("blob");
+  if (type.is_nullable) notes.emplace_back("nullable");
+  detail::TypeWriter out(true);
+  out.word(type.kind + type.number);
+  out.note(fmt::format("{}", fmt::join(notes, ";")));
+  if (type.parts.empty() && !type.has_fields()) return out.take();
+  out.open();
+  for (const TypeTree& part : type.parts) {
+    if (!part.field.empty()) out.field(part.field);
+    out.word(meaning_of(part));
+  }
+  out.close();
+  return out.take();
 }
 
 std::string without_notes(std::string_view meaning) {

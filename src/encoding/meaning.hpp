@@ -43,6 +43,8 @@ void each_number(const detail::TypeTree& type, std::string_view value,
 /// Whether each string of an encoded value is UTF-8, unless it is a model::Blob. It stops as each_number() does.
 bool has_only_utf8(const detail::TypeTree& type, std::string_view value);
 
+/// Returns the text of a type with its notes. It is the reverse of TypeTree::parse(), but leaves out the type's own `field`.
+std::string meaning_of(const detail::TypeTree& type);
 /// Returns the text of a type without its notes.
 std::string without_notes(std::string_view meaning);
 

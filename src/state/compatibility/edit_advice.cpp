@@ -8,6 +8,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "encoding/meaning.hpp"
+#include "encoding/text.hpp"
 #include "state/schema/declared.hpp"
 
 namespace flotilla::state {
@@ -89,14 +91,15 @@ class EditList {
   /// Returns false if a field has changed in a way that no edit expresses.
   bool remove_and_widen(const FieldFits& fits) {
     for (const detail::TypeTree& field : old_.parts) {
-      const std::string type = spelling_of(field).value_or(std::string(unknown_spelling));
+      const std::string type = table_.is_from_file ? R"(, "type": )" + encoding::json_text(encoding::meaning_of(field))
+                                                   : ", " + spelling_of(field).value_or(std::string(unknown_spelling));
       const std::size_t now = place_of(wanted_, field.field);
       if (now == wanted_.size()) {
-        add("removed", field.field, fmt::format(", {}, {}", type, place_of(fields_, field.field) + 1));
+        add("removed", field.field, type + position_of(field.field));
         std::erase(fields_, field.field);
       } else if (!fits(field, own_.parts[now])) {
         if (!is_widening(field, own_.parts[now])) return false;
-        add("widened", field.field, ", " + type);
+        add("widened", field.field, type);
       }
     }
     return true;
@@ -108,12 +111,13 @@ class EditList {
     const FieldNames unmoved = unmoved_fields(fields_, kept);
     for (std::size_t at = 0; at < kept.size(); ++at) {
       if (place_of(unmoved, kept[at]) < unmoved.size()) continue;
-      add("moved", kept[at], fmt::format(", {}", place_of(fields_, kept[at]) + 1));
+      add("moved", kept[at], position_of(kept[at]));
       std::erase(fields_, kept[at]);
       fields_.insert(at == 0 ? fields_.begin() : std::ranges::find(fields_, kept[at - 1]) + 1, kept[at]);
     }
     for (const std::string& name : wanted_) {
-      if (place_of(kept, name) == kept.size()) add("added", name, "");
+      const bool needs_default = table_.is_from_file && own_.parts[place_of(wanted_, name)].kind != "optional";
+      if (place_of(kept, name) == kept.size()) add("added", name, needs_default ? R"(, "default": VALUE)" : "");
     }
   }
 
@@ -121,7 +125,8 @@ class EditList {
 
   /// Returns a phrase that begins with "add".
   std::string advice(const detail::FormatDeclaration& format) const {
-    std::string text = fmt::format("add `{}` to the parts of the table", fmt::join(edits_, ", "));
+    std::string text = fmt::format("add `{}` to the {} of the table", fmt::join(edits_, ", "),
+                                   table_.is_from_file ? R"("edits")" : "parts");
     if (&format != &table_.formats.back()) {
       text += ", before its layout " + (&format)[1].layout;
     } else if (!format.layout.empty()) {
@@ -134,11 +139,18 @@ class EditList {
   bool empty() const { return edits_.empty(); }
 
  private:
+  std::string position_of(const std::string& field) const {
+    return fmt::format(", {}{}", table_.is_from_file ? R"("position": )" : "", place_of(fields_, field) + 1);
+  }
   void add(std::string_view verb, const std::string& field, std::string_view arguments) {
     const std::string usual = fmt::format("{}_{}", verb, field);
     std::string name = usual;
     for (int number = 2; stored_.offers(name) || find_format(table_, name) != nullptr; ++number)
       name = fmt::format("{}_{}", usual, number);
+    if (table_.is_from_file) {
+      return edits_.push_back(fmt::format(R"({{"{}": {}{}{}}})", verb, encoding::json_text(field), arguments,
+                                          name == usual ? "" : R"(, "name": )" + encoding::json_text(name)));
+    }
     edits_.push_back(fmt::format(R"(model::{}<"{}"{}>{})", verb, field, arguments,
                                  name == usual ? "" : fmt::format(R"(.named("{}"))", name)));
   }
@@ -178,12 +190,13 @@ std::optional<std::string> spelling_of(const detail::TypeTree& type) {
 
 std::string advice_on_edits(const detail::TableDeclaration& table, const detail::FormatDeclaration& format,
                             const StoredTable& stored, std::string_view meaning, const FieldFits& fits) {
+  const std::string_view last_resort = table.is_from_file ? advice_on_file_rows : advice_on_layouts;
   const auto old = detail::TypeTree::parse(meaning);
   const auto own = detail::TypeTree::parse(format.row_meaning);
   // An edit changes only the outermost structure, so it cannot express a change of one that contains itself.
   if (!old || !own || old->kind != own->kind || (old->kind != "struct" && old->kind != "named") ||
       meaning.find("(outer") != std::string_view::npos)
-    return std::string(advice_on_layouts);
+    return std::string(last_resort);
   // A further edit could hide a mistake in the declared ones, and even discard a field that was only renamed.
   const bool has_edits = &format != &table.formats.back() && (&format)[1].is_edit;
   const auto phrase_for = [&](const detail::TypeTree& before) -> std::optional<std::string> {
@@ -203,11 +216,12 @@ std::string advice_on_edits(const detail::TableDeclaration& table, const detail:
     text += fmt::format("{}{}. ", has_edits ? "If they are right, a" : "A", plain->substr(1));
   } else if (has_edits) {
     text +=
-        "A field that was only renamed needs no edit. If you have also removed one, declare that with model::removed. ";
+        fmt::format("A field that was only renamed needs no edit. If you have also removed one, declare that with {}. ",
+                    table.is_from_file ? R"("removed")" : "model::removed");
   } else {
-    return std::string(advice_on_layouts);
+    return std::string(last_resort);
   }
-  return text + "For a conversion of your own, declare a model::layout()";
+  return text + "For a conversion of your own, declare a model::layout()" + (table.is_from_file ? " in C++" : "");
 }
 
 }  // namespace flotilla::state

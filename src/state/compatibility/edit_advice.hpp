@@ -14,6 +14,11 @@ namespace flotilla::state {
 
 inline constexpr std::string_view advice_on_layouts =
     "A row may gain optional fields at its end, and a field may be renamed. This change needs a model::layout()";
+inline constexpr std::string_view advice_on_file_rows =
+    "A row may gain optional fields at its end, and a field may be renamed. A table file cannot express this change. "
+    "Export the rows and import them into a new table, or declare a model::layout() in C++";
+inline constexpr std::string_view advice_on_file_parts =
+    R"(To change a part, give it a new name, and keep the old one as it was, with "dropped": true)";
 
 /// Returns a C++ type that is stored like this one; nullopt if only the program knows its name.
 std::optional<std::string> spelling_of(const detail::TypeTree& type);

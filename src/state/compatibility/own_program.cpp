@@ -10,6 +10,7 @@
 #include "base/build_id.hpp"
 #include "base/command_label.hpp"
 #include "base/log_sink.hpp"
+#include "state/compatibility/definitions.hpp"
 #include "state/compatibility/retyping.hpp"
 #include "state/compatibility/semantic_check.hpp"
 #include "state/compatibility/type_check.hpp"
@@ -72,6 +73,7 @@ void OwnProgram::resume(NodeId self, bool accepts_changes) {
 
 void OwnProgram::add_to(Shapes& shapes) const {
   notes_->add_to(shapes);
+  add_definitions(detail::Declarations::of(commands_), shapes);
   if (!notes_->meanings.tables.empty() && !has_inherited_ && shapes.size() < Commands::commands_max)
     shapes.emplace(verified_label, build_text(*notes_));
 }
@@ -223,6 +225,8 @@ Result<void> OwnProgram::check_semantics(const Data& data, bool is_own_data) {
     if (rows.empty() || std::ranges::any_of(data.nodes.shapes, differs))
       problem = retyped_timer(data.txn, retyped_commands(commands_, data.nodes, self_));
   }
+  if (is_own_data && data.nodes.shapes.contains(self_)) rows.push_back(&data.nodes.shapes.at(self_));
+  if (!problem) problem = changed_definition(data.txn, program, rows);
   if (problem && !accepts_changes_) return fail(incompatibility_error(*problem));
   if (problem) warn("the option accept_changed_schema overrides this: " + *problem);
   for (const std::string& line : warnings) warn(line);

@@ -95,8 +95,21 @@ struct Comparison {
   }
 };
 
+/// A table file has its own words for what the other messages advise in C++.
+std::string lacks_part_in_file(const detail::TableDeclaration& table, std::string_view part) {
+  return fmt::format(
+      R"(the table {} has the part {}, which the table file lacks. To remove a part, keep all of it in the )"
+      R"(file with "dropped": true until it is migrated)",
+      table.name, part);
+}
+
+std::string whole_table_in_file(std::string_view table) {
+  return fmt::format(R"(the table {} is still in use. Keep its key, row and parts beside "dropped": true)", table);
+}
+
 Problem incompatibility_of_index(const detail::TableDeclaration& table, const StoredIndex& stored) {
   const detail::IndexDeclaration* const own = find_index(table, stored.name);
+  if (own == nullptr && table.is_from_file) return lacks_part_in_file(table, stored.name);
   if (own == nullptr) {
     return fmt::format(
         "the table {0} has the index {1}, which this program does not declare. To remove an index, declare it as "
@@ -104,9 +117,11 @@ Problem incompatibility_of_index(const detail::TableDeclaration& table, const St
         table.name, stored.name);
   }
   if (!own->add_keys) return std::nullopt;
-  const std::string advice = own->is_dropped
-                                 ? fmt::format(R"(Declare it as it was, or as model::dropped("{}"))", stored.name)
-                                 : "To change an index, give it a new name, and drop the old one";
+  const std::string advice =
+      table.is_from_file
+          ? fmt::format(R"(To change an index, give it a new name, and keep `"{}": {{"dropped": true}}`)", stored.name)
+      : own->is_dropped ? fmt::format(R"(Declare it as it was, or as model::dropped("{}"))", stored.name)
+                        : "To change an index, give it a new name, and drop the old one";
   if (own->is_unique != stored.is_unique || own->has_one_per_row != stored.has_one_per_row ||
       own->is_log_structured != stored.is_log_structured.has_value())
     return fmt::format("the index {}.{} is of another kind in this program. {}", table.name, stored.name, advice);
@@ -114,11 +129,14 @@ Problem incompatibility_of_index(const detail::TableDeclaration& table, const St
       stored.key_type, own->key_type, advice);
 }
 
-constexpr std::string_view rule_advice =
-    "To change a rule, give it a new name, and declare the old one as model::dropped()";
+std::string_view rule_advice(const detail::TableDeclaration& table) {
+  return table.is_from_file ? advice_on_file_parts
+                            : "To change a rule, give it a new name, and declare the old one as model::dropped()";
+}
 
 Problem incompatibility_of_rule(const detail::TableDeclaration& table, const StoredRule& stored) {
   const detail::RuleDeclaration* const own = find_rule(table, stored.name);
+  if (own == nullptr && table.is_from_file) return lacks_part_in_file(table, stored.name);
   if (own == nullptr) {
     return fmt::format(
         "the table {} has the rule {}, which this program does not declare. To remove a rule, pass its "
@@ -128,9 +146,10 @@ Problem incompatibility_of_rule(const detail::TableDeclaration& table, const Sto
   if (own->kind != stored.kind || own->cascades != stored.cascades || own->sums.size() != stored.sums ||
       own->key_type.empty() != stored.key_type.empty() ||
       (own->place != stored.place && !own->is_dropped && !stored.is_unproven()))
-    return fmt::format("the rule {}.{} is of another kind in this program. {}", table.name, stored.name, rule_advice);
+    return fmt::format("the rule {}.{} is of another kind in this program. {}", table.name, stored.name,
+                       rule_advice(table));
   return Comparison{fmt::format("the keys of the rule {}.{}", table.name, stored.name), true}.texts(
-      stored.key_type, own->key_type, rule_advice);
+      stored.key_type, own->key_type, rule_advice(table));
 }
 
 /// A reference must keep its target, unless that table is only renamed.
@@ -138,6 +157,7 @@ Problem incompatibility_of_targets(const detail::Declarations& program, const de
                                    const StoredTable& stored) {
   for (const StoredRule& rule : stored.rules()) {
     if (rule.kind != RuleKind::reference) continue;
+    if (table.formats.empty() && table.is_from_file) return whole_table_in_file(table.name);
     if (table.formats.empty()) {
       return fmt::format(
           "the reference {}.{} holds until its table is dropped. Pass the table's declaration to "
@@ -150,7 +170,7 @@ Problem incompatibility_of_targets(const detail::Declarations& program, const de
     const detail::TableDeclaration* const target = find_table(program, own->target);
     if (target != nullptr && target->was && target->was->name == rule.target && !target->was->new_key) continue;
     return fmt::format("the reference {}.{} has keys of {} in this program, but of {} in the database. {}", table.name,
-                       rule.name, own->target, rule.target, rule_advice);
+                       rule.name, own->target, rule.target, rule_advice(table));
   }
   return std::nullopt;
 }
@@ -164,11 +184,17 @@ std::string_view stored_meaning(const std::string& table, const StoredFormat& fo
                                                                                           : format.row_type;
 }
 
-Problem incompatibility_of_keys(std::string_view table, std::string_view stored, std::string_view own) {
+Problem incompatibility_of_keys(std::string_view table, std::string_view stored, std::string_view own,
+                                bool is_from_file = false) {
   if (stored == own) return std::nullopt;
   const std::string old_key = spelling_of(TypeTree::parse(stored).value_or(TypeTree())).value_or("OldKey");
   return Comparison{fmt::format("the keys of {}", table), true}.texts(
-      stored, own, fmt::format(R"(Another key needs a new table, with model::was<{}>("{}"))", old_key, table));
+      stored, own,
+      is_from_file
+          ? fmt::format(
+                R"(Another key needs a new table. If it is only wider, give that `"was": "{}", "old_key": "{}"`)",
+                table, stored)
+          : fmt::format(R"(Another key needs a new table, with model::was<{}>("{}"))", old_key, table));
 }
 
 /// Compares the stored format with the one that the program declares for it, and says which edits would explain a difference.
@@ -196,14 +222,20 @@ Problem incompatibility_of_types(std::string_view table, const StoredTable& stor
 Problem incompatibility_of(const detail::TableDeclaration& table, const StoredTable& stored, const SchemaNotes* notes) {
   if (stored.phase != StoredTable::Phase::recorded) return std::nullopt;
   if (stored.is_moving() && table.moves_to != stored.step->name) {
-    return fmt::format("the table {0} is being moved to {1}, so the program must still declare {1} with model::was()",
-                       table.name, stored.step->name);
+    return fmt::format("the table {0} is being moved to {1}, so the program must still declare {1} with {2}",
+                       table.name, stored.step->name, table.is_from_file ? R"("was")" : "model::was()");
   }
   const detail::FormatDeclaration* const format = find_format(table, stored.format.layout);
   if (format == nullptr) {
     if (stored.format.layout.empty())
       return fmt::format("the rows of {} are stored in their first layout, which this program does not declare",
                          table.name);
+    if (table.is_from_file) {
+      return fmt::format(
+          R"(the rows of {0} are stored after the edit {1}, which the table file lacks. If a newer file )"
+          R"(has migrated, use that. Otherwise begin its "edits" with `{{"finished": "{1}"}}`)",
+          table.name, stored.format.layout);
+    }
     return fmt::format(
         "the rows of {0} are stored in the layout {1}, which this program does not declare. If a newer program has "
         "migrated, start that one. Otherwise add `model::layout(\"{1}\")` to the parts of the table. If you have "
@@ -217,7 +249,8 @@ Problem incompatibility_of(const detail::TableDeclaration& table, const StoredTa
           table.name, earlier->layout, format->layout);
     }
   }
-  if (Problem problem = incompatibility_of_keys(table.name, stored.key_type, table.key_type)) return problem;
+  if (Problem problem = incompatibility_of_keys(table.name, stored.key_type, table.key_type, table.is_from_file))
+    return problem;
   if (Problem problem = incompatibility_of_format(table, *format, stored, notes)) return problem;
   for (const auto* later = format + 1; later != table.formats.data() + table.formats.size(); ++later) {
     if (std::ranges::count(stored.layouts, later->layout) > 0)
@@ -253,13 +286,21 @@ Problem incompatibility_of(const detail::Declarations& program, std::string_view
   if (table != nullptr) {
     if (!stored.step || stored.step->kind == StepKind::record || stored.step->kind == StepKind::drop_index)
       return std::nullopt;
+    if (table->is_from_file) return whole_table_in_file(name);
     return fmt::format(
         "a step of {} runs, and needs the table's declaration. Pass that to model::dropped() instead of the name",
         name);
   }
+  if (std::ranges::any_of(program.tables, [](const auto& one) { return one.second->is_from_file; })) {
+    return fmt::format(
+        R"(it has the table {0}, which the table file lacks. If a newer file has migrated, use that. To )"
+        R"(rename the table, give the new one `"was": "{0}"`. To delete it with all its rows, keep it )"
+        R"(with "dropped": true until it is migrated)",
+        name);
+  }
   return fmt::format(
       "it has the table {0}, which this program does not register. If a newer program has migrated, start that one. "
-      "Otherwise pass its declaration to Commands::add(). To "
+      "Otherwise pass its declaration to Commands::add(), or its table file to --tables. To "
       "rename it, give the new table the part model::was(\"{0}\"). To delete it with all its rows, register it as "
       "model::dropped() and migrate",
       name);

@@ -25,6 +25,7 @@ void VoterShapes::update(const Commands& own, const Sessions& sessions, const Ap
   recorded.erase("");  // the notes
   recorded.erase(std::string(RunNotes::label));
   recorded.erase(std::string(verified_label));
+  recorded.erase(std::string(definitions_label));
   programs_ = Programs(voters, own_notes_);
   recorded.erase(std::string(constraint_notes_label));
   warn_of_platforms();

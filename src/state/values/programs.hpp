@@ -23,6 +23,8 @@ namespace flotilla::state {
 inline constexpr std::string_view retyping_prefix("new\0types ", 10);
 /// The label of a shape that names the build which has verified a member's indexes and rules. No command has version 0.
 inline constexpr std::string_view verified_label = "verified@0";
+/// The label of a shape with the definitions of a table file's parts (compatibility/definitions.hpp).
+inline constexpr std::string_view definitions_label = "definitions@0";
 
 /// What a member tells the others about its program. The fields are in the log, in this order.
 struct ProgramNotes {
