@@ -9,6 +9,7 @@
 #include "flotilla/model/tokens.hpp"
 #include "flotilla/sql.hpp"
 #include "flotilla/standard.hpp"
+#include "flotilla/table_file.hpp"
 
 using namespace flotilla;
 using namespace flotilla::c;
@@ -130,6 +131,16 @@ int flotilla_options_add_sql(flotilla_options* options) {
   return guarded([&] {
     require(options);
     options->commands.add(model::sql);
+  });
+}
+
+int flotilla_options_add_tables(flotilla_options* options, flotilla_bytes text) {
+  return guarded([&] {
+    require(options);
+    const Result<Commands> tables = model::table_file(view_of(text));
+    if (!tables) throw std::invalid_argument("the table file, " + tables.error().message());
+    options->commands.add(*tables);
+    options->options.auto_migrate = true;
   });
 }
 

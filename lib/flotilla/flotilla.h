@@ -213,6 +213,9 @@ int flotilla_options_add_tokens(flotilla_options* options);
 int flotilla_options_add_consumers(flotilla_options* options);
 /// Lets clients run read-only SQL (sql.hpp) on this member.
 int flotilla_options_add_sql(flotilla_options* options);
+/// Declares the tables of a table file with this text (docs/transactions.md). It also sets the option "auto_migrate", so that their
+/// constraints hold from the first write. The message of FLOTILLA_INVALID_ARGUMENT names the line. All members must call it.
+int flotilla_options_add_tables(flotilla_options* options, flotilla_bytes text);
 
 // --- Typed commands and queries
 //

@@ -20,6 +20,7 @@
 #include "flotilla/model/tokens.hpp"
 #include "flotilla/routes.hpp"
 #include "flotilla/sql.hpp"
+#include "flotilla/table_file.hpp"
 #include "flotilla/version.h"
 
 namespace flotilla::cli {
@@ -95,6 +96,14 @@ std::optional<std::string> find_option_without_value(const CLI::App& app, const 
   return std::nullopt;
 }
 
+Result<void> add_table_file(const std::string& path, Commands& commands) {
+  const auto text = read_small_file(path);
+  if (!text) return fail(text.error());
+  const auto tables = model::table_file(*text);
+  if (!tables) return fail(tables.error().errc(), fmt::format("{}, {}", path, tables.error().message()));
+  return commands.add(*tables).check();
+}
+
 int run(int count, char** words, Commands commands, const web::Routes* routes,
         const detail::StartServices& services = {}) {
   commands.add(model::tokens).add(model::consumers).add(model::sql);
@@ -148,6 +157,8 @@ int run(int count, char** words, Commands commands, const web::Routes* routes,
     return Exit::wrong_usage;
   }
   try {
+    if (const auto added = program.tables.empty() ? Result<void>() : add_table_file(program.tables, commands); !added)
+      return refuse(added.error());
     const int status = program.run();
     if (std::ferror(stdout) == 0) return status;
     print(stderr, "The output could not be written, so it is incomplete. Nothing was undone because of that.\n");
@@ -158,6 +169,12 @@ int run(int count, char** words, Commands commands, const web::Routes* routes,
 }
 
 }  // namespace
+
+void Program::add_tables_option(CLI::App& verb) {
+  add_path(verb, "--tables", tables, "the table file of the cluster; see docs/transactions.md")
+      ->required(false)
+      ->option_text("FILE");
+}
 
 CLI::Option* add_path(CLI::App& verb, const std::string& name, std::string& path, const std::string& description) {
   const auto not_empty = [](const std::string& text) { return text.empty() ? "the path is empty" : ""; };

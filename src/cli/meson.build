@@ -8,7 +8,8 @@ foreach folder : ['common', 'serve', 'online', 'import', 'rows', 'offline']
   subdir(folder)
 endforeach
 cli_lib = static_library('cli', cli_sources,
-  include_directories: lib_include, link_with: [rows_lib, standard_lib, http_lib, sql_lib, redis_lib, redis_commands_lib], dependencies: [db_dep, cli11_dep, toml_dep],
+  include_directories: lib_include, link_with: [rows_lib, standard_lib, http_lib, sql_lib, redis_lib, redis_commands_lib, table_file_lib],
+  dependencies: [db_dep, cli11_dep, toml_dep],
   cpp_args: outer_args, override_options: large_units[cli_sources.length()])
 flotilla_parts += cli_lib
 flotilla_program = executable('flotilla', 'main.cpp', link_with: cli_lib, include_directories: lib_include,

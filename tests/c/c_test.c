@@ -95,6 +95,8 @@ static void a_database_opens_only_with_valid_options(const char* directory) {
   OK(flotilla_options_add_query(options, "look_up", 0, look_up, NULL));
   OK(flotilla_options_add_tokens(options));
   OK(flotilla_options_add_sql(options));
+  CHECK(flotilla_options_add_tables(options, flotilla_text("{\n\"users\": 1}")) == FLOTILLA_INVALID_ARGUMENT);
+  CHECK(strstr(flotilla_message(), "line 2") != NULL);
   const char* types[] = {"count:i16", "int", "named(i8)", "named(a:i8,a:i8)", "outer0", NULL};
   for (int i = 0; i < 6; ++i) {
     CHECK(flotilla_options_add_typed_command(options, "narrow", 1, 0, types + i, 1, "u8", narrow, &runs) ==

@@ -98,6 +98,7 @@ NEWER_FUNCTIONS = {
                                 c_void_p],
     "value_from_json": [c_int, c_char_p, Bytes, BytesAt],
     "value_to_json": [c_int, c_char_p, Bytes, BytesAt],
+    "options_add_tables": [c_int, Handle, Bytes],
     "serve_http": [c_int, Handle, POINTER(c_char_p)],
 }
 

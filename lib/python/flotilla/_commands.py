@@ -1,8 +1,10 @@
 """Commands that are written in Python."""
 import contextvars
 import functools
+import json
 import os
 import threading
+from collections.abc import Mapping
 from ctypes import c_uint32
 
 from . import _c, _exit, _names, _queries, _signatures
@@ -16,15 +18,26 @@ threads_in_commands = set()
 os.register_at_fork(after_in_child=threads_in_commands.clear)  # new threads of the child may get the same ids
 
 
+def _text_of_tables(tables: "str | os.PathLike[str] | Mapping[str, object] | None") -> "bytes | None":
+    if tables is None:
+        return None
+    if isinstance(tables, Mapping):
+        return json.dumps(dict(tables), indent=1).encode()
+    with open(os.fspath(tables), "rb") as file:
+        return file.read()
+
+
 class Commands:
     """The commands and the queries of an application.
 
     With `standard`, they include "put", "remove" and the others of standard.hpp. With `tokens`, which all members must set,
     clients can sign in with named tokens. `consumers` does the same for durable consumers. With `sql`, clients can run
-    read-only SQL on this member.
+    read-only SQL on this member. `tables` is the path of a table file, or a dict with its contents. It turns on the option
+    auto_migrate, unless DB() gets another value.
     """
 
-    def __init__(self, *, standard=True, tokens=False, consumers=False, sql=False):
+    def __init__(self, *, standard=True, tokens=False, consumers=False, sql=False, tables=None):
+        self._tables = _text_of_tables(tables)
         self._standard = standard
         self._tokens = tokens
         self._consumers = consumers

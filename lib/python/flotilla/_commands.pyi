@@ -1,4 +1,5 @@
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
+from os import PathLike
 from typing import Literal, TypeVar, overload
 
 from ._txn import _Data
@@ -11,7 +12,7 @@ threads_in_commands: set[int]
 
 class Commands:
     def __init__(self, *, standard: bool = True, tokens: bool = False, consumers: bool = False,
-                 sql: bool = False) -> None: ...
+                 sql: bool = False, tables: str | PathLike[str] | Mapping[str, object] | None = None) -> None: ...
 
     @overload
     def add(self, function: _Untyped, *, name: _Data | None = None, version: int = 1, removing: bool = False,

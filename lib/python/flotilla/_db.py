@@ -72,6 +72,8 @@ class DB(_c.Uncopyable):
             # A library before 1.3 refuses this option, and has no use for it.
             build = _build.build_id(commands._functions(), library.flotilla_version().decode())
             library.flotilla_options_set(options, b"build_id", build.encode())
+            if commands._tables is not None:  # before the options, which may turn auto_migrate off again
+                _c.check(library.flotilla_options_add_tables(options, _c.view(commands._tables)))
             for name, value in values.items():
                 _c.check(library.flotilla_options_set(options, _c.text(name), _c.text(_option_text(name, value))))
             self._command_signatures, self._query_signatures = commands._register(options, self._contexts)

@@ -37,7 +37,10 @@ struct Program {
   detail::StartServices services = {};  ///< empty if it has none
   std::string group = {};               ///< of the verbs that are added next, for the help
   std::function<int()> run = {};        ///< the chosen verb; returns the exit status
+  std::string tables = {};              ///< the path in --tables. Its tables join `commands` before the verb runs
 
+  /// Gives the option --tables to a verb that uses `commands`.
+  void add_tables_option(CLI::App& verb);
   /// Adds a verb. `act` runs after its words were read. `details` are the end of its help.
   template <class Words, class Act>
   std::pair<CLI::App&, Words&> add(std::string name, std::string summary, std::string details, Act act) {

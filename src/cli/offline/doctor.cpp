@@ -52,6 +52,7 @@ void add_doctor(Program& program) {
   verb.add_flag("--json", words.json, "print one JSON object; src/cli/offline/doctor_report.hpp describes it");
   verb.add_flag("--no-content", words.no_content,
                 "do not read the database, only its checkpoint. This also misses an old file `node`");
+  program.add_tables_option(verb);
 }
 
 }  // namespace flotilla::cli

@@ -152,6 +152,7 @@ void add_explain(Program& program) {
       ->option_text("FILE");
   add_cluster_id(verb, words.cluster, "the cluster, if an archive has several");
   verb.add_flag("--full", words.full, "do not cut off long strings");
+  program.add_tables_option(verb);
 }
 
 }  // namespace flotilla::cli

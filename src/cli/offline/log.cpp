@@ -177,6 +177,7 @@ void add_log(Program& program) {
       ->option_text("N")
       ->transform(whole_number(1));
   add_change_options(verb, words.changes);
+  program.add_tables_option(verb);
 }
 
 }  // namespace flotilla::cli

@@ -116,6 +116,7 @@ void add_replay(Program& program) {
       "also include the last entries of the log, which may not be committed, and accept a missing log/synced");
   verb.add_flag("--accept-changed-replay", words.accept_changed_replay,
                 "accept that commands have a different effect than when they first ran");
+  program.add_tables_option(verb);
 }
 
 }  // namespace flotilla::cli

@@ -50,7 +50,8 @@ All members need the same commands. The program `flotilla` has the standard ones
 without --redis, those of redis::data_types(). Another program has only those that it passes to run_command_line().
 Both accept named tokens; see `flotilla token`.
 If the program declares tables, the member runs their migration steps with --auto-migrate. Without it, it logs the steps
-that are pending, and leaves them to `flotilla migrate`.
+that are pending, and leaves them to `flotilla migrate`. --tables adds the tables of a file, and implies --auto-migrate
+unless you pass --auto-migrate=false.
 SIGINT and SIGTERM end the member cleanly, and a second signal does not hurry it. Closing its terminal ends it too.
 Without a terminal, it ignores SIGHUP. Log lines go to standard error. The token, the password and the configuration may
 come from a pipe, and the start then waits for its writer.
@@ -69,6 +70,7 @@ struct ServeWords {
   std::string advertise;
   std::vector<std::string> cluster;
   std::vector<std::string> join;
+  std::string tables;
   bool learner = false;
   bool auto_migrate = false;
   bool test_copy = false;
@@ -160,6 +162,7 @@ std::string greeting(const ServeWords& words, const Status& status, const Comman
     secret = fmt::format(" --authority {} --certificate {} --key {}", words.authority, words.certificate, words.key);
   // Clients may use any member, so all of them need the same services.
   std::string services = secret;
+  if (!words.tables.empty()) services += " --tables " + words.tables;
   if (words.http) services += " --http";
   if (!words.http_token.empty()) services += " --http-token " + words.http_token;
   if (!words.http_origins.empty()) services += fmt::format(" --http-origins {}", fmt::join(words.http_origins, ","));
@@ -418,6 +421,7 @@ void add_serve(Program& program) {
   verb.add_flag("--test-copy", words.test_copy,
                 "DIR is a copy of a one-member database: from now on, ignore --journal, --cluster and --join there");
   verb.add_flag("--learner", words.learner, "with --join: hold all data, but do not vote until `flotilla promote`");
+  program.add_tables_option(verb);
   verb.add_flag("--auto-migrate", words.auto_migrate,
                 "migrate as soon as all voters declare the same tables, and hold back writes until their constraints "
                 "are enforced");
@@ -450,9 +454,11 @@ void add_serve(Program& program) {
   verb.add_flag("--log-requests", words.log_requests, "log the route, status, time and client of each HTTP request");
   words.settings.add_to(verb);
   text("--config", words.config, "FILE", "a TOML file with these options. The command line overrides it");
-  verb.parse_complete_callback([&verb = verb, &words = words] {
+  verb.parse_complete_callback([&verb = verb, &words = words, &program] {
     words.settings.begin_file();
     if (!words.config.empty()) words.overridden = read_config(verb, words.config);
+    words.tables = program.tables;
+    if (verb.count("--auto-migrate") == 0) words.auto_migrate = !words.tables.empty();
     words.http = words.http || !words.http_origins.empty();
   });
 }
