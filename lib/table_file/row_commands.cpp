@@ -32,7 +32,7 @@ void add_corrections(Commands& commands, const WrittenTable& table, std::string_
     return Bytes();
   });
   commands.add_removing(detail::remove_row_command(name), 1, [table](WriteTxn& txn, const Args& args) -> Result<Bytes> {
-    if (args.size() == 0) return fail(Errc::invalid_argument, "use `flotilla del`");
+    if (args.empty()) return fail(Errc::invalid_argument, "use `flotilla del`");
     const Bytes key = stored_key_of(table.key, args[0]);
     return detail::run_removal(txn, args, [&] { return detail::RowWriter(txn, table.name).remove(key); });
   });

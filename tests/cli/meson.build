@@ -34,7 +34,7 @@ test('cli_typed_rows', find_program('typed_rows_test.py'), args: [flotilla_progr
 test('cli_callers', find_program('callers_test.py'), args: [flotilla_program, declared_tables],
   env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'process', timeout: 180)
 foreach name, programs : {'admin': declared_tables, 'row_files': declared_tables, 'transfers': declared_tables,
-    'values': declared_tables, 'rules': declared_tables, 'settings': []}
+    'values': declared_tables, 'rules': declared_tables, 'settings': [], 'table_file': []}
   test('cli_' + name, find_program(name + '_test.py'), args: [flotilla_program, programs],
     env: {'PYTHONDONTWRITEBYTECODE': '1', 'SANITIZED': sanitized ? '1' : ''}, suite: 'process', timeout: 180)
 endforeach

@@ -20,3 +20,7 @@ if sqlite_dep.found()
   test('sql', model_calls, args: '-tc=sql: *', suite: ['unit', 'threads'], timeout: 240)
   test('sql_beside_sqlite', model_calls, args: '-tc=sql: memory*', env: {'USES_SQLITE_FIRST': '1'}, suite: 'unit', timeout: 120)
 endif
+# The arguments are the seed and the number of schemas. Each schema takes several seconds to compile.
+twins = custom_target('twins', output: 'twins.cpp', capture: true, command: [find_program('table_file_twins.py'), '1', '3'])
+test('table_file', executable('test_table_file', 'table_file_test.cpp', 'table_file_twins_test.cpp', twins,
+  dependencies: [servers_dep, test_dep]), suite: ['unit', 'asan'], timeout: 120)
