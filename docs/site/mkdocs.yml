@@ -33,6 +33,7 @@ nav:
           - docs/consumers.md
           - docs/testing.md
       - Clients and languages:
+          - docs/transactions.md
           - docs/services.md
           - docs/routes.md
           - docs/tokens.md

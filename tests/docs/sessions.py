@@ -3,7 +3,7 @@
 
 "..." stands for any output. A command without output must succeed. A command that ends with "&" is given time to print
 what the page shows. Each page gets an empty directory, and a loopback address of its own in place of 127.0.0.1.
-A block of C++ or a patch whose first line is a comment with a file name is saved under that name.
+A block of code or a patch whose first line is a comment with a file name is saved under that name.
 
 usage: sessions.py BUILD_DIRECTORY PAGE...
 """
@@ -25,7 +25,7 @@ PROMPT = re.compile(r"<exit (\d+)>")
 def steps(page):
     """Yields each command with its output. Lines that are indented by four spaces continue a command."""
     for language, block in re.findall(r"^```(\w*)\n(.*?)^```$", page, re.M | re.S):
-        if language in ("cpp", "diff") and (name := re.match(r"(?://|#) (\w+\.\w+)\n", block)):
+        if language in ("cpp", "diff", "jsonc", "python", "js") and (name := re.match(r"(?://|#) (\w+\.\w+)\n", block)):
             yield f"cat >{name[1]} <<'END_OF_FILE'\n{block}END_OF_FILE", ""
         if language != "console":
             continue
@@ -55,6 +55,7 @@ def problems(page, build):
     host = "127.%d.%d.%d" % tuple(random.randrange(1, 255) for _ in range(3))
     environment = {**os.environ, "PATH": f"{build}/examples:{build}/src/cli:{os.environ['PATH']}", "FLOTILLA": f"{host}:7481",
                    "REPO": str(Path(__file__).resolve().parents[2]), "no_proxy": "*"}
+    environment |= {"PYTHONPATH": environment["REPO"] + "/lib/python", "PYTHONDONTWRITEBYTECODE": "1"}
     page = page.replace("127.0.0.1", host).replace("$REPO/build/quick", str(build))
     page = page.replace("$ redis-cli", f"$ redis-cli --no-raw -h {host}")  # it then prints as on a terminal
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
