@@ -43,7 +43,7 @@ test_dep = declare_dependency(link_with: test_main, compile_args: doctest_args, 
   include_directories: [include_directories('.'), source_include])
 
 # Like flotilla_testing_dep, but without the command line, which CI does not build with sanitizers.
-servers_dep = declare_dependency(link_with: [rows_lib, standard_lib, http_lib, sql_lib, redis_lib, redis_commands_lib],
+servers_dep = declare_dependency(link_with: [rows_lib, standard_lib, http_lib, sql_lib, redis_lib, redis_commands_lib, table_file_lib],
   include_directories: lib_include, dependencies: testing_dep)
 
 # The linker keeps the first copy of each inline function. Tests that compute much in such functions list these `objects`,
@@ -85,6 +85,7 @@ subdir('lib')
 subdir('redis')
 subdir('testing')
 subdir('model')
+subdir('transactions')
 subdir('lifecycle')
 subdir('api')
 subdir('c')

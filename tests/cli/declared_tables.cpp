@@ -218,7 +218,7 @@ constexpr model::Sequence bill_ids{"bill_ids"};
 
 void add_values(Commands& commands) {
   commands.add(bills, samples, rates).add(model::import_into(samples)).add(model::import_into(rates));
-  commands.add(model::correctable(bills, rates));
+  commands.add(model::correctable(bills, rates)).add(model::writable(samples));
   commands.add(model::import_into(bills, [](WriteTxn& txn, std::int64_t id, const Bill& bill) {
     bills(txn).put(id, bill);
     bill_ids.skip(txn, id);

@@ -205,6 +205,24 @@ TEST_CASE("a schema changes as the guide says") {
   CHECK(cluster.read(0)->tables() == std::vector<std::string>{"customers"});
 }
 
+TEST_CASE("a transaction changes a row, as the guide says") {
+  const test::TempDir directory;
+  Commands commands;
+  commands.add(users);
+  commands.add(model::writable(users));
+  DB db = DB::open({.data_dir = directory / "data", .log_sink = [](LogLevel, std::string_view) {}}, commands).value();
+  const UserId id = 1;
+  const auto ask_another_service = [](const std::string& email) { return email.ends_with(".no") ? "Oslo" : "Rome"; };
+  REQUIRE((db.migrate() && db.transact([&](model::Transaction& txn) { txn.put(users, id, {"a@example.no", ""}); })));
+  const Result<std::string> city = db.transact([&](model::Transaction& txn) {
+    User user = users(txn).at(id);
+    user.city = ask_another_service(user.email);
+    txn.put(users, id, user);
+    return user.city;
+  });
+  CHECK((city == "Oslo" && db.get(users, id).value().value().city == "Oslo"));
+}
+
 constexpr auto members = model::table<UserId, User>("members", model::was("users"), by_city);
 constexpr auto sales = model::table<std::int64_t, Money>("sales", model::was<int>("payments"));
 

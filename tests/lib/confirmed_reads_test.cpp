@@ -14,6 +14,7 @@
 
 #include "flotilla/asio.hpp"
 #include "flotilla/client.hpp"
+#include "flotilla/model.hpp"
 #include "flotilla/routes.hpp"
 #include "lib/http_server.hpp"
 #include "redis/redis_server.hpp"
@@ -26,6 +27,7 @@ using namespace flotilla::test;
 using namespace std::chrono_literals;
 
 constexpr model::Query<std::string()> stamp_of{"stamp_of"};
+constexpr auto declared_stamps = model::table<int, std::string>("declared_stamps");
 constexpr std::string_view agreed = "<agreed>";
 constexpr std::string_view outvoted = "<outvoted>";
 
@@ -57,6 +59,7 @@ class Cluster {
     add_member(own_stamp, false);
     add_member(agreed, true);
     add_member(agreed, true);
+    REQUIRE(tested().db().migrate());
     for (const auto& member : members_) REQUIRE(member->db().command("put", {"stamps", "k", "old"}).get());
     REQUIRE(redis::serve(tested().db(), redis_commands_, {}));
   }
@@ -68,12 +71,13 @@ class Cluster {
  private:
   void add_member(std::string_view stamp, bool is_late) {
     Commands commands = standard_commands();
-    commands.add(redis_commands_.for_database());
+    commands.add(redis_commands_.for_database()).add(declared_stamps);
     commands.add(stamp_of, [](model::Reader txn) { return stamp_in(txn); });
     const auto writing = [is_late](Gate& gate, std::string_view value) {
       return [&gate, value, is_late](WriteTxn& txn, const Args&) -> Result<Bytes> {
         if (is_late) gate.pass();
         txn.table("stamps").put("k", value);
+        declared_stamps(txn).put(1, std::string(value));
         return Bytes();
       };
     };
@@ -143,6 +147,10 @@ Reads reads_of(HttpServer& server, Client& client) {
                   {.consistency = Consistency::linearizable});
          return text_of(result->get_future().get());
        }},
+      {"transaction",
+       [&db] { return text_of(db.transact([](model::Transaction& txn) { return declared_stamps(txn).at(1); })); }},
+      {"http transaction",
+       [&server] { return server.ask("POST", "/batch/read", R"({"table":"declared_stamps"})", authorized); }},
       {"client get", [&client] { return text_of(client.get("stamps", "k").map([](auto&& value) { return *value; })); }},
       {"client page",
        [&client] {

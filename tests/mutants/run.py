@@ -110,6 +110,7 @@ def checks(seeds):
         Check("schema_edits", "tests/model/test_schema_edits"),
         Check("schema_derived", "tests/model/test_schema_derived"),
         Check("field_edits", "tests/model/test_field_edits"),
+        Check("table_file", "tests/model/test_table_file"),
         Check("verifying", "tests/db/test_verifying", times=2),
         Check("model_calls", "tests/model/test_model_calls", times=2),
         Check("services", "tests/services/test_services"),

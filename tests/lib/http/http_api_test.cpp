@@ -34,6 +34,8 @@ std::map<std::string, Example> examples(const std::string& own) {
       {"get_value", {"/tables/t/k"}},
       {"remove_value", {"/tables/t/gone", "", 404}},
       {"batch", {"/batch", R"([{"op":"absent","table":"t","key":"k"}])", 412}},
+      {"read_in_transaction", {"/batch/read", R"({"table":"t"})", 400}},
+      {"commit_transaction", {"/batch/commit", "{}", 400}},
       {"describe", {"/commands"}},
       {"openapi", {"/openapi.json"}},
       {"call_command", {"/commands/noop"}},

@@ -71,6 +71,10 @@ std::map<std::string, std::vector<Attempt>> attempts() {
       {"POST /batch",
        {{"/batch", {"writer"}, 204, R"([{"op":"put","table":"t","key":"k","value":"new"}])"},
         {"/batch", {}, 412, R"([{"op":"absent","table":"secret","key":"k"},{"op":"remove","table":"t","key":"k"}])"}}},
+      // The table is not declared. tests/transactions has the rest.
+      {"POST /batch/read", {{"/batch/read", readers, 400, R"({"table":"t"})"}}},
+      {"POST /batch/commit",
+       {{"/batch/commit", {"writer"}, 400, R"({"writes":[{"table":"t","key":"k","remove":true}]})"}}},
       {"GET /commands", {{"/commands", everybody}}},
       {"GET /openapi.json", {{"/openapi.json", everybody}}},
       {"GET /schema", {{"/schema", everybody}}},
@@ -110,6 +114,7 @@ struct Credential {
   std::string name;
   std::string header;
   int refusal = 0;  ///< the status with which everything but the probes is refused; 0: it has all rights
+  bool is_sign_in = false;
 };
 
 std::string sign_in_of(HttpServer& server, const model::Issuer& issuer) {
@@ -125,7 +130,7 @@ std::string expired_sign_in_of(HttpServer& server, const model::Issuer& issuer) 
 /// Each has the name of the holder whose rights it must have.
 void add_sign_ins(Server& server, std::vector<Credential>& all) {
   for (const char* const name : {"caller", "asker", "writer"})
-    all.push_back({name, bearer(sign_in_of(server, {name})), 403});
+    all.push_back({name, bearer(sign_in_of(server, {name})), 403, true});
   for (const char* const name : {"issuer", "admin"}) all.push_back({"nobody", bearer(sign_in_of(server, {name})), 403});
   all.push_back({"expired", bearer(expired_sign_in_of(server, {"writer"})), 401});
   all.push_back({"ended", bearer(sign_in_of(server, {"reader"})), 401});
@@ -148,7 +153,9 @@ std::vector<Credential> credentials_of(Server& server, bool has_token) {
 void check_attempt(Server& server, const std::string& method, const Attempt& attempt, const Credential& credential) {
   INFO(method, " ", attempt.target, " as ", credential.name);
   const bool is_open = attempt.target == "/live" || attempt.target == "/healthz" || attempt.target == "/readyz";
-  const bool is_allowed = is_open || credential.refusal == 0 || attempt.allowed.contains(credential.name);
+  const bool is_barred = credential.is_sign_in && attempt.target.starts_with("/batch/");
+  const bool is_allowed =
+      is_open || credential.refusal == 0 || (attempt.allowed.contains(credential.name) && !is_barred);
   Connection client(server, method, attempt.target, credential.header + attempt.headers, attempt.body);
   CHECK(status_of(client.head()) == (is_allowed ? attempt.status : credential.refusal));
   if (server.db().get("t", "k").value() == "old") return;

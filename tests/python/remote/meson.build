@@ -5,3 +5,7 @@ foreach name : ['calls', 'failover'] + (sqlite_dep.found() ? ['sql'] : [])
   test('python_' + name, find_program(name + '_test.py'), args: [ladder['auction'], declared_tables],
     env: remote_environment, suite: 'process', timeout: 180)
 endforeach
+if sqlite_dep.found()
+  test('python_transactions', find_program('transactions_test.py'), args: [flotilla_program, declared_tables],
+    env: remote_environment, suite: 'process', timeout: 300)
+endif

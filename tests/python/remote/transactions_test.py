@@ -1,0 +1,302 @@
+#!/usr/bin/env python3
+"""transact() of both remote clients. usage: transactions_test.py FLOTILLA DECLARED_TABLES"""
+import asyncio
+import decimal
+import itertools
+import json
+import random
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+from flotilla import aio
+from flotilla.remote import Conflict, Error, OutcomeUnknown, Unavailable
+from remote_case import LOOP, PATIENCE, RemoteCase, main, program, wait_until
+
+TABLES = {
+    'accounts': {'key': 'text', 'row': {'cents': 'i64', 'email': 'optional(text)'}},
+    'bookings': {'key': 'i32', 'row': {'room': 'i32', 'price': 'i32'},
+                 'parts': {'by_room': {'index': ['room']}, 'sales': {'total': ['room'], 'sum': ['price']}}},
+    'marks': {'key': 'text', 'row': {'number': 'i64'}},
+}
+REF = '123e4567-e89b-12d3-a456-426614174000'
+SAMPLE = {'name': b'\xff', 'note': None, 'flag': True, 'tiny': -128, 'big': -2**63, 'huge': 2**64 - 1, 'weight': 0.1,
+          'level': 0.0, 'price': decimal.Decimal('-12.50'), 'state': 'paid', 'due': '2026-02-01',
+          'seen': '2026-02-01T10:00:00.000001Z', 'delay': '-PT1M', 'tags': [None, 'ü', '7'], 'states': [2, 0],
+          'image': [0, 255], 'visits': {'b': 2, 'a': 1}, 'votes': [[10, True], [9, False], [10, False]],
+          'origin': [0, REF], 'line': ['1.00', '2026-02-01', [['2.00', '2026-02-02', []]]]}
+
+
+def on_loop(work):
+    return asyncio.run_coroutine_threadsafe(work, LOOP).result()
+
+
+def store(client, name, cents):
+    client.transact(lambda txn: txn.put('accounts', name, {'cents': cents, 'email': None}))
+
+
+def withdraw(txn, name, cents):
+    account = txn.get('accounts', name)
+    if account['cents'] < cents:
+        raise ValueError('too little')
+    txn.put('accounts', name, account | {'cents': account['cents'] - cents})
+    return name, account['cents'] - cents
+
+
+class TransactionCase(RemoteCase):
+    def member(self, name='data', *options):
+        file = self.files / 'tables.json'
+        if not file.exists():
+            file.write_text(json.dumps(TABLES))
+        return self.start(program.Program(sys.argv[1]), name, '--tables', file, *options)
+
+    def migrated(self, member):
+        member.wait()
+        member.run('migrate')
+        return member
+
+
+class OneMember(TransactionCase):
+    def setUp(self):
+        super().setUp()
+        self.served = self.migrated(self.member())
+        self.direct = self.client(self.served)
+        store(self.direct, 'a', 100)
+
+    def cents(self, name='a'):
+        return self.direct.get('accounts', name)['cents']
+
+    def test_it_returns_the_result_or_raises_the_exception(self):
+        self.assertEqual(self.direct.transact(withdraw, 'a', 30), ('a', 70))
+        self.raised(ValueError, self.direct.transact, withdraw, 'a', 80)
+        self.raised(TypeError, self.direct.transact, lambda txn: (withdraw(txn, 'a', 1), object()))
+        self.assertEqual(self.cents(), 70)
+
+    def test_mistakes_are_refused_and_change_nothing(self):
+        async def asynchronous(txn):
+            withdraw(txn, 'a', 1)
+
+        def twice(txn):
+            txn.get('accounts', 'a')
+            txn.remove('accounts', 'a')
+            txn.put('accounts', 'a', {'cents': 1})
+
+        def catching(txn):
+            try:
+                txn.get('acounts', 'a')
+            except Error:
+                txn.remove('accounts', 'a')
+
+        for function, words in [(twice, 'twice'), (catching, 'acounts'),
+                                (lambda txn: (txn.remove('accounts', 'a'), txn.get('accounts', 'a')), 'first write'),
+                                (lambda txn: txn.put('accounts', 'a', {'cents': 1}), 'omits fields')]:
+            self.assertIn(words, str(self.raised(Error, self.direct.transact, function)))
+        coroutines = []
+        self.raised(TypeError, self.direct.transact, lambda txn: coroutines.append(asynchronous(txn)) or coroutines[0])
+        coroutines[0].close()
+        kept = self.direct.transact(lambda txn: txn)
+        self.assertIn('has ended', str(self.raised(Error, kept.remove, 'accounts', 'a')))
+        self.assertEqual(self.cents(), 100)
+
+    def test_a_conflict_that_the_function_has_caught_still_ends_its_attempt(self):
+        runs = itertools.count()
+
+        def careless(txn):
+            cents = txn.get('accounts', 'a')['cents']
+            if next(runs) == 0:
+                store(self.direct, 'a', 5)
+            try:
+                txn.get('accounts', 'b')
+            except Exception:
+                return 'it was caught'
+            return cents
+        self.assertEqual(self.direct.transact(careless), 5)
+
+    def test_concurrent_reads_all_join_the_basis(self):
+        names = [f'n{number}' for number in range(6)]
+        client = aio.Client([self.served.address], timeout=PATIENCE)
+        for changed in names:
+            runs = []
+
+            def disturb(runs=runs, changed=changed):
+                runs.append(None)
+                if len(runs) % 2:
+                    store(self.direct, changed, len(runs))
+
+            def with_threads(txn):
+                with ThreadPoolExecutor(len(names)) as pool:
+                    list(pool.map(lambda name: txn.get('accounts', name), names))
+                disturb()
+                txn.remove('accounts', 'b')
+
+            async def with_tasks(txn):
+                await asyncio.gather(*(txn.get('accounts', name) for name in names))
+                disturb()
+                txn.remove('accounts', 'b')
+            self.direct.transact(with_threads)
+            self.assertEqual(len(runs), 2)
+            on_loop(client.transact(with_tasks))
+            self.assertEqual(len(runs), 4)
+        on_loop(client.close())
+
+    def test_a_rerun_follows_the_conflicts_to_the_first_result(self):
+        runs = itertools.count(1)
+
+        def pay(txn):
+            txn.get('accounts', 'b')
+            if (run := next(runs)) == 1:
+                store(self.direct, 'b', 1)  # the next read conflicts, which the log never sees
+            result = withdraw(txn, 'a', 80)
+            if run in (2, 3):
+                store(self.direct, 'b', run)
+            return result
+        self.assertEqual(self.direct.transact(pay, request_id='invoice'), ('a', 20))
+        self.assertEqual(self.direct.transact(pay, request_id='invoice'), ['a', 20])  # it finds too little
+        self.assertEqual(next(runs), 6)
+        self.raised(ValueError, self.direct.transact, pay, request_id='other')
+        store(self.direct, 'a', 500)
+        self.assertEqual(self.direct.transact(pay, request_id='invoice'), ['a', 20])
+        self.assertIn('too little', str(self.raised(Error, self.direct.transact, pay, request_id='other')))
+        self.assertIn('already used', str(self.raised(Error, self.direct.transact, withdraw, 'a', 1,
+                                                      request_id='invoice')))
+        self.assertEqual(self.cents(), 500)
+
+    def test_a_lost_answer_is_asked_for_again_or_reported_with_the_id(self):
+        lossy = self.relay(self.served, lambda request, piece: (b'', False) if b'/commit' in request else (piece, True))
+        self.assertEqual(self.client(lossy, self.served).transact(withdraw, 'a', 30), ('a', 70))
+        unknown = self.raised(OutcomeUnknown, self.client(lossy, timeout=3).transact, withdraw, 'a', 30)
+        self.assertEqual(self.direct.transact(withdraw, 'a', 30, request_id=unknown.request_id), ['a', 40])
+        self.assertEqual(self.cents(), 40)
+
+    def test_a_member_without_the_routes_is_skipped(self):
+        body = b'{"error":"there is no such path"}'
+        answer = b'HTTP/1.1 404 Not Found\r\nFlotilla-Error: not_found\r\nContent-Length: %d\r\n\r\n' % len(body) + body
+        older = self.relay(self.served, lambda request, piece: (answer, False))
+        self.assertEqual(self.client(older, self.served).transact(withdraw, 'a', 30), ('a', 70))
+        refused = self.raised(Unavailable, self.client(older, timeout=1).transact, withdraw, 'a', 30)
+        self.assertIn('release 1.3', str(refused))
+
+    def test_too_many_conflicts_name_the_row(self):
+        runs = itertools.count(101)
+
+        def unlucky(txn):
+            withdraw(txn, 'a', 1)
+            store(self.direct, 'a', next(runs))
+        self.assertIn('the row "a" of accounts', str(self.raised(Conflict, self.direct.transact, unlucky, timeout=4)))
+        self.assertEqual(self.cents(), next(runs) - 1)
+
+
+class Values(RemoteCase):
+    def test_a_row_that_is_read_and_written_keeps_its_bytes(self):
+        member = self.serve(program.Program(sys.argv[2], {'VERSION': 'values'}))
+
+        def stored():
+            return member.http('GET', '/tables/samples')[1].partition('"rows"')[2]
+        for readable, level in itertools.product([False, True], [-0.0, 1.0, 1e17, 5e-324, 'NaN', '-Infinity']):
+            client = self.client(member, readable=readable)
+            client.transact(lambda txn: txn.put('samples', REF, SAMPLE | {'level': level}))
+            before = stored()
+            client.transact(lambda txn: [txn.put('samples', key, row) for key, row in txn.rows('samples')])
+            self.assertIn('value', before)
+            self.assertEqual(stored(), before)
+
+
+def selected(rows, way, number):
+    """What a read must find in a plain dict."""
+    pairs = sorted(rows.items())
+    in_room = [pair for pair in pairs if pair[1]['room'] == number % 8]
+    return {'get': rows.get(number), 'range': [pair for pair in pairs if number <= pair[0] < number + 4],
+            'last': [pair for pair in pairs if pair[0] < number][-1:], 'index': in_room,
+            'total': [(len(in_room), sum(row['price'] for _, row in in_room))] * bool(in_room)}[way]
+
+
+def agrees(attempt, rows):
+    return all(seen == selected(rows, *question) for question, seen in attempt['reads'])
+
+
+def read(txn, way, number):
+    if way == 'total':
+        return txn.sql('SELECT count, sum_price FROM "bookings.sales" WHERE room = ?', number % 8)
+    if way == 'get':
+        return txn.get('bookings', number)
+    return txn.rows('bookings', **{'range': {'start': number, 'stop': number + 4},
+                                   'last': {'stop': number, 'reverse': True, 'limit': 1},
+                                   'index': {'index': 'by_room', 'key': number % 8}}[way])
+
+
+class History(TransactionCase):
+    """Each attempt writes a mark of its own, and the changes of that table give the order of the log."""
+
+    def transact_until_stopped(self, client, seed):
+        draws = random.Random(seed)
+
+        def function(txn):
+            attempt = {'reads': [], 'writes': {}, 'after': len(self.returned)}
+            self.attempts[mark := f'{seed}.{next(self.numbers)}'] = attempt
+            for _ in range(draws.randint(1, 3)):
+                question = draws.choice(['get', 'range', 'last', 'index', 'total']), draws.randrange(24)
+                attempt['reads'].append((question, read(txn, *question)))
+            for key in draws.sample(range(24), draws.randint(1, 2)):
+                row = attempt['writes'][key] = draws.choice([None, *[{'room': draws.randrange(8), 'price': key}] * 2])
+                txn.put('bookings', key, row) if row else txn.remove('bookings', key)
+            txn.put('marks', mark, {'number': 0})
+            return mark
+        while not self.stop.is_set():
+            self.returned.append(client.transact(function))
+
+    def test_each_read_agrees_with_a_replay_of_the_commits_although_leaders_are_killed(self):
+        options = ['--election-timeout', '300']
+        members = [self.member('first', *options)]
+        members[0].wait()
+        members += [self.member(name, '--join', members[0].address, *options) for name in ('second', 'third')]
+        wait_until('all vote', lambda: [one['voter'] for one in members[0].status()['members']] == [True] * 3)
+        direct = self.client(self.migrated(members[0]), *members[1:])
+        self.attempts, self.returned, self.numbers, self.stop = {}, [], itertools.count(), threading.Event()
+        changes = direct.watch('marks')
+        next(changes)
+
+        def advance():
+            goal = len(self.returned) + 60
+            wait_until('they commit', lambda: [one.result() for one in callers if one.done()]
+                       or len(self.returned) > goal)
+        with ThreadPoolExecutor(5) as pool:
+            puts = (change for change in changes if change.kind == 'put')
+            following = pool.submit(lambda: list(itertools.takewhile(lambda change: change.key != 'end', puts)))
+            callers = [pool.submit(self.transact_until_stopped, self.client(*members[seed % 3:], *members[:seed % 3]),
+                                   seed) for seed in range(4)]
+            try:
+                for _ in range(4):
+                    advance()
+                    leader = wait_until('one leads', lambda: next(
+                        (one for one in members if one.status()['role'] == 'leader'), None))
+                    leader.kill()
+                    advance()
+                    leader.start(leader.program)
+                    leader.wait()
+                self.stop.set()
+                for caller in callers:
+                    caller.result()
+                direct.transact(lambda txn: txn.put('marks', 'end', {'number': 0}))
+                commits = following.result(PATIENCE)
+            finally:
+                self.stop.set()
+                changes.close()
+
+        self.assertEqual(sorted(change.key for change in commits), sorted(self.returned))
+        states, positions = [{}], {}
+        for change in commits:
+            attempt = self.attempts[change.key]
+            self.assertTrue(agrees(attempt, states[-1]), attempt)
+            states.append({key: row for key, row in (states[-1] | attempt['writes']).items() if row})
+            positions[change.key] = len(states) - 1
+        # Even an attempt that has conflicted saw a single state, with all that had returned before it began.
+        oldest = [0, *itertools.accumulate((positions[mark] for mark in self.returned), max)]
+        for attempt in self.attempts.values():
+            self.assertTrue(any(agrees(attempt, rows) for rows in states[oldest[attempt['after']]:]), attempt)
+        self.assertEqual(dict(direct.rows('bookings')), states[-1])
+        self.assertGreater(len(self.attempts), len(commits))
+        print(f'{len(commits)} commits in {len(self.attempts)} attempts', file=sys.stderr)
+
+
+if __name__ == '__main__':
+    main()
