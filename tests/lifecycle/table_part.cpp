@@ -14,10 +14,6 @@ constexpr Id filled_rows = 76;
 constexpr Id first_busy_row = 35;
 constexpr Id busy_rows = 8;
 
-Id draw_id(World& world) {
-  return first_busy_row + static_cast<Id>(world.draw(busy_rows));
-}
-
 /// An empty table accepts even a wrong edit, and cannot be used from then until the migration.
 bool awaits_new_types(const Error& error) {
   return is_not_ready(error) && says(error.message(), {"new types for the empty table"});
@@ -73,6 +69,15 @@ Model TablePart::as_seen_by(std::size_t version, Model rows) const {
     for (auto& [id, facts] : rows) discard(facts);
   }
   return rows;
+}
+
+Id TablePart::draw_id(World& world) {
+  return first_busy_row + static_cast<Id>(world.draw(busy_rows));
+}
+
+void TablePart::note_write(std::size_t version, Id id, const std::optional<Facts>& row) {
+  meant.erase(id);
+  if (row) meant.merge(as_seen_by(version, {{id, *row}}));
 }
 
 bool TablePart::has_row_with(const std::string& fact, const std::string& value) const {

@@ -45,6 +45,8 @@ struct TableCode {
   /// Runs a SQL statement that has the columns of the table.
   std::function<Result<Page>(const ReadTxn&, const std::string&)> select;
   std::vector<Order> orders;  ///< the first is that of the keys
+  /// Lets a transaction write or remove a row.
+  std::function<void(detail::Transaction&, Id, const std::optional<Facts>&)> stage = {};
 };
 
 /// What an edit has to do with the data.
@@ -72,9 +74,16 @@ class TablePart : public Feature {
   std::optional<Place> judge(World& world, std::size_t member, const Order& order, const Question& question,
                              const Result<Page>& answer, const std::optional<Place>& from = {}) const;
 
+  // For features that write the table in other ways:
+  static Id draw_id(World& world);
+  virtual bool is_writable(std::size_t member) const { return code_on(member).put != nullptr; }
+  Model rows_seen_by(std::size_t version) const { return as_seen_by(version, meant); }
+  /// Changes the model after this version has written or removed a row.
+  void note_write(std::size_t version, Id id, const std::optional<Facts>& row);
+  std::optional<Id> true_duplicate(const Error& error, Model rows) const;
+
  protected:
   void add(Edit edit, TableCode code, Effect effect = {});
-  virtual bool is_writable(std::size_t member) const { return code_on(member).put != nullptr; }
   /// Whether the pending edit is a true cause of this error. A removal has no `rows`.
   virtual bool excuses_write(const Error& error, const Model& rows) const;
   virtual bool excuses_read(const Order& order, const Result<Page>& answer) const;
@@ -87,7 +96,6 @@ class TablePart : public Feature {
  private:
   void write(World& world, Id first, Id count);
   Model as_seen_by(std::size_t version, Model rows) const;
-  std::optional<Id> true_duplicate(const Error& error, Model rows) const;
 
   std::vector<TableCode> codes_;
   std::vector<Effect> effects_;

@@ -130,7 +130,10 @@ template <class Key, class Row, class... Parts>
 TableCode code_of(const char* name, const Parts&... parts) {
   const auto table = model::table<Key, Row>(name, declaration_of(parts)...);
   TableCode code;
-  code.declare = [table](Commands& commands) { commands.add(table); };
+  code.declare = [table](Commands& commands) { commands.add(table).add(model::writable(table)); };
+  code.stage = [table](model::Transaction& txn, Id id, const std::optional<Facts>& facts) {
+    facts ? txn.put(table, key_for<Key>(id), from_facts<Row>(*facts)) : txn.remove(table, key_for<Key>(id));
+  };
   code.put = [table](WriteTxn& txn, Id id, const Facts& facts) {
     table(txn).put(key_for<Key>(id), from_facts<Row>(facts));
   };

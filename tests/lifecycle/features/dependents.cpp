@@ -20,7 +20,7 @@ enum class Need { none, index };
 TableCode loans(const decltype(by_reader)& index, Need need) {
   TableCode code = code_of<Id, Loan>("loans", Ranked(index, [](const Facts& row) { return row.at("reader"); }));
   code.declare = [need, table = model::table<Id, Loan>("loans", index)](Commands& commands) {
-    commands.add(table).add(rules, [](WriteTxn&) { return 1; });
+    commands.add(table).add(model::writable(table)).add(rules, [](WriteTxn&) { return 1; });
     if (need == Need::index)
       commands.add(
           rules, 2, [](WriteTxn&) { return 2; }, model::needs(table, by_reader));

@@ -23,7 +23,7 @@ auto put_with(const model::Sequence& sequence) {
 
 TableCode with(const Commands& more) {
   TableCode code = code_of<Id, Ticket>("tickets");
-  code.declare = [more](Commands& commands) { commands.add(tickets).add(more); };
+  code.declare = [more](Commands& commands) { commands.add(tickets).add(model::writable(tickets)).add(more); };
   return code;
 }
 

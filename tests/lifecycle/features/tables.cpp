@@ -14,8 +14,10 @@ class Notes final : public TablePart {
     const TableCode present = code_of<Id, Note>("notes");
     TableCode dropped = present;
     dropped.declare = [](Commands& commands) { commands.add(model::dropped(model::table<Id, Note>("notes"))); };
+    dropped.stage = nullptr;
     TableCode unregistered = present;
     unregistered.declare = nullptr;
+    unregistered.stage = nullptr;
 
     add({}, {});
     add({.name = "add the table", .changes_writes = true}, present);

@@ -59,6 +59,7 @@ struct Shop {
 struct Release {
   Commands commands;
   std::function<Shop(const ReadTxn&)> read;
+  std::function<void(model::Transaction&, int)> erase;
 };
 
 template <class Customers, class Orders>
@@ -66,6 +67,10 @@ Release release_of(const Customers& customers, const Orders& orders) {
   using Price = decltype(Orders::Value::price);
   Release release;
   release.commands.add(customers, orders).add(erase, [=](WriteTxn& txn, int id) { customers(txn).remove(id); });
+  release.commands.add(model::writable(customers, orders));
+  release.erase = [=](model::Transaction& txn, int id) {
+    if (customers(txn).contains(id)) txn.remove(customers, id);
+  };
   release.commands.add(place, [=](WriteTxn& txn, int id, int customer, int cents) {
     customers(txn).put(customer, model::Decimal<2>::from_units(customer));
     orders(txn).put(id, {customer, Price::parse(model::Decimal<2>::from_units(cents).text()).value()});
@@ -136,7 +141,9 @@ class Life {
   void work() {
     const auto draw = [this](std::size_t bound) { return static_cast<int>(world_.draw(bound)); };
     const int victim = draw(24);
-    if (const Result<Bytes> erased = cluster_.call_until(erase.name(), erase(victim).args, is_not_ready)) {
+    const bool is_done = draw(2) == 0 && erase_in_transaction(victim);
+    if (const Result<Bytes> erased =
+            is_done ? Bytes() : cluster_.call_until(erase.name(), erase(victim).args, is_not_ready)) {
       shop_.customers.erase(victim);
       std::erase_if(shop_.orders, [&](const auto& order) { return order.second.first == victim; });
     } else if (release_ + 1 < releases_.size() || steps().empty()) {
@@ -253,6 +260,21 @@ class Life {
     for (const auto& member : cluster_.members) cluster_.stop(*member, Stop::close);
   }
 
+  /// Returns false if it has had no effect, because of a conflict or a migration.
+  bool erase_in_transaction(int customer) {
+    std::optional<detail::Commit> call;
+    if (const Result<ReadTxn> snapshot = cluster_.running().member().read()) {
+      detail::Attempt attempt(*snapshot, {detail::Declarations::of(releases_[release_].commands), 1 << 20});
+      model::Transaction txn(attempt);
+      ArchivedMember::require(attempt.run([&] { return releases_[release_].erase(txn, customer), Bytes(); }));
+      call = attempt.commit("erase");
+    }
+    const auto is_final = [](const Error& error) { return error == Errc::command_failed; };
+    const bool has_committed = call && cluster_.call_until(call->command, call->args, is_final);
+    if (has_committed) world_.count("erasures in a transaction");
+    return has_committed;
+  }
+
   /// Returns false if no step is left.
   bool begin_step(std::uint32_t rows_per_second) {
     const std::vector<Status::Step> left = steps();
@@ -340,7 +362,8 @@ class Warehouse final : public Feature {
  public:
   Warehouse() {
     verbs = {{"episode", 1, [this](World& world) { play_episode(world); }}};
-    expected = {"copies compared with an export", "shops restored before the end of a migration"};
+    expected = {"copies compared with an export", "shops restored before the end of a migration",
+                "erasures in a transaction"};
     for (const auto& action : actions) expected.emplace_back(action.first);
   }
 
