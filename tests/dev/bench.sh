@@ -22,6 +22,8 @@
 #   queries       Compare a query of one row with a GET and with an application's route, and measure what 1,000 live queries
 #                 cost commands. This takes 90 seconds, or 30 with `--only routes`. Further flags: --rounds,
 #                 --seconds (of a measurement), --connections, --live, --directory.
+#   transactions  Compare transfers as transactions and as commands, in C++ and from Python. This takes a minute. Flags:
+#                 --rounds, --milliseconds (of a round), --callers, --directory.
 #   browser       Compare 300 calls of the TypeScript client with plain fetch(), in Chromium with a round trip of 150 ms.
 #   import        Compare an import of a million rows with batched puts. Argument: the number of rounds.
 #   typed_files   Compare a CSV import and export of a million typed rows with the sqlite3 shell. Argument: the number of rounds.
@@ -42,6 +44,7 @@ compare=(tests/bench/compare.py --bin build/release/tests/bench)
 declare -A programs=(
   [allocations]=allocations [cascade]=cascade [cliffs]=cliffs/cliffs [distance]=distance [queries]=queries [sql]=sql
   [tpcc]=tpcc/contest [import]="import $cli" [journal]="journal $cli" [typed_files]="typed_files $cli" [verification]=verification
+  [transactions]=transactions
 )
 
 bench_program() {
