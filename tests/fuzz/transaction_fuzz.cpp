@@ -47,12 +47,14 @@ std::string serve(testing::Scratch& db, Request::Kind kind, const std::string& b
   return answer.value_or("");
 }
 
+const std::string sample_commit =
+    R"({"writes":[{"table":"samples","key":["a","123e4567-e89b-12d3-a456-426614174000"],"value":["n",null,true,1,2,3,)"
+    R"(0.5,-0,"1.50","paid","2026-02-01",null,"PT1M",["t"],[1],[7],{"v":1},[[1,true]],[1,[2,"x"]],["1.00",20260201,[]]]}]})";
 const std::vector<std::string> seed_commits{
     R"({"writes":[{"table":"accounts","key":"a","value":{"cents":5}},{"table":"postings","key":1,"value":["a"]}]})",
     R"({"writes":[{"table":"bookings","key":1,"value":{"room":7,"price":70}}],"label":"book","result":{"a":[1]}})",
-    R"({"writes":[{"table":"samples","key":["a","123e4567-e89b-12d3-a456-426614174000"],"value":["n",null,true,1,2,3,)"
-    R"(0.5,-0,"1.50","paid","2026-02-01",null,"PT1M",["t"],[1],[7],{"v":1},[[1,true]],[1,[2,"x"]],["1.00",20260201,[]]]}]})",
-    R"({"writes":[{"table":"accounts","key":{"base64":"YQ=="},"remove":true}]})", R"({"error":"too little"})"};
+    sample_commit, R"({"writes":[{"table":"accounts","key":{"base64":"YQ=="},"remove":true}]})",
+    R"({"error":"too little"})"};
 const std::vector<std::string> seed_reads{R"({"table":"accounts","keys":["a",""]})",
                                           R"({"table":"bookings","index":"by_price","from":1,"to":99,"limit":2})",
                                           R"({"table":"samples","key":["a"],"reverse":true})",
@@ -79,8 +81,8 @@ extern "C" int LLVMFuzzerInitialize(int* count, char*** words) {
     if (answer.empty()) continue;  // there is no SQLite
     const encoding::JsonView result = encoding::JsonView(answer)[1];
     const Bytes basis = encoding::base64_decode(result[result.size() - 3].string()).value();
-    seeds.push_back('r' + read + '\0' + basis);
-    seeds.push_back('c' + seed_commits[1] + '\0' + basis);
+    seeds.push_back(('r' + read + '\0').append(basis));
+    seeds.push_back(('c' + seed_commits[1] + '\0').append(basis));
   }
   return test::write_seeds(*count, *words, seeds);
 }
