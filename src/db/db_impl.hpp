@@ -45,6 +45,9 @@ class DbImpl {
 
   void command(std::string_view name, std::span<const std::string_view> args, member::Done done,
                const CallOptions& call, std::uint64_t until = 0);
+  /// Does the same, but also for the commands that commit transactions.
+  void submit(std::string_view name, std::span<const std::string_view> args, member::Done done, const CallOptions& call,
+              std::uint64_t until = 0);
   /// Whether any command of this member waits for its result.
   bool has_calls() const { return member_->has_calls(); }
   Loop& loop() { return port_->loop(); }
