@@ -44,7 +44,7 @@ void add_row_commands(Commands& commands, std::string_view table, Put put, Remov
   });
   commands.add_removing(remove_row_command(table), 1, [remove](WriteTxn& txn, const Args& args) -> Result<Bytes> {
     auto key = Key();
-    if (args.size() == 0 || !decode_value(args[0], key)) return fail(Errc::invalid_argument, "use `flotilla del`");
+    if (args.empty() || !decode_value(args[0], key)) return fail(Errc::invalid_argument, "use `flotilla del`");
     return run_removal(txn, args, [&]() -> bool { return remove(txn, key); });
   });
 }

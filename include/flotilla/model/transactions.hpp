@@ -45,7 +45,9 @@ class Transaction {
     const OpenTable open = open_to_write(table);
     const auto& formats = table.formats();
     const std::size_t format = formats.format_of(open.tag().value_or(0));
-    Bytes stored_key = table.keys().write(open, key), value = formats.write(format, row);
+    ValueWriter encoded;
+    formats.write(encoded, format, row);
+    Bytes stored_key = table.keys().write(open, key), value = encoded.take();
     if (stored_key.empty()) open.refuse_key();
     if (format != formats.newest && encode_row_value(table.read_row(stored_key, value)) != encode_row_value(row))
       refuse_until_migrated(open.name());
