@@ -194,6 +194,7 @@ def draw_schema():
     tables[1].add_reference(tables[0])
     if random.random() < 0.5:
         tables[0].add_reference(tables[0])
+    tables[0].fields["last"] = wrapped("optional", TEXT)  # a row leaves it out while it is empty
     for table in tables:
         table.add_index(), table.add_index(), table.add_total()
     first = version_of(tables)
