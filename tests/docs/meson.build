@@ -19,7 +19,7 @@ test('docs_sessions', find_program('sessions.py'), depends: ladder_programs, sui
 test('docs_routes', find_program('sessions.py'), depends: ladder_programs, suite: 'system', timeout: 200,
   args: [meson.project_build_root(), files('../../docs/routes.md')])
 test('docs_transactions', find_program('sessions.py'), depends: flotilla_program, suite: 'system', timeout: 200,
-  args: [meson.project_build_root(), files('../../docs/transactions.md')], env: {'TEST_APT': 'nodejs npm'})
+  args: [meson.project_build_root(), files('../../docs/transactions.md')], env: {'TEST_NPM': 'tests/javascript'})
 # The tutorial, whose files are saved and compiled as a reader would.
 test('docs_tutorial', find_program('sessions.py'), depends: ladder_programs, suite: 'system', timeout: 200,
   args: [meson.project_build_root(), files('../../docs/tutorial.md')],
