@@ -225,7 +225,7 @@ bool confirmed(std::string_view question, bool yes) {
   if (yes) return true;
   print(stdout, fmt::format("{} [y/N] ", question));
   std::string answer;
-  std::getline(std::cin, answer);
+  if (!std::getline(std::cin, answer)) print(stdout, "\nNobody has answered. In a script, pass --yes.\n");
   return answer == "y" || answer == "Y" || answer == "yes";
 }
 

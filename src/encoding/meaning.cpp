@@ -68,6 +68,11 @@ class MeaningComparison {
       keep_first(change_.reshaped, place(path) + " has another type");
     if (before.has_fields() && now.has_fields()) return compare_fields(before, now, path);
     if (family_of(before) != family_of(now)) return;
+    if (before.scale.has_value() != now.scale.has_value() && before.scale.value_or(now.scale.value_or(0)) > 0) {
+      const auto name_of = [](const TypeTree& type) { return unit_of(type).empty() ? "an integer" : unit_of(type); };
+      keep_first(change_.rescaled,
+                 fmt::format("{} has changed from {} to {}", place(path), name_of(before), name_of(now)));
+    }
     const bool is_coarser = before.scale && now.scale && *now.scale < *before.scale;
     if (before.is_integer() && (is_coarser || now.least() > before.least() || now.largest() < before.largest()))
       change_.narrowed.emplace(&before, &now);

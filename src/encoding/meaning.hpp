@@ -24,7 +24,9 @@ struct MeaningChange {
 
   std::optional<std::string> conflict;  ///< the same bytes now mean something else
   std::optional<std::string> reshaped;  ///< the same value now has other bytes
-  std::vector<std::string> renames;     ///< changed names. The types cannot show whether the meaning has changed too
+  /// A plain integer has become a decimal, or the reverse. That is right only if it counted the smallest units.
+  std::optional<std::string> rescaled;
+  std::vector<std::string> renames;  ///< changed names. The types cannot show whether the meaning has changed too
   /// Names that have another number now. Each is also a conflict, except for a last enumerator such as `count`, which moves whenever one is appended.
   Numbers moved;
   Numbers removed;  ///< enumerators whose numbers have no name any more

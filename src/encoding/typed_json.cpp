@@ -34,6 +34,7 @@ class JsonWriter {
   explicit JsonWriter(ValueReader& in, detail::JsonStyle style = {})
       : in_(in),
         is_readable_(style != detail::JsonStyle::stored),
+        keeps_integers_(style == detail::JsonStyle::transaction),
         is_web_(style == detail::JsonStyle::web),
         is_route_(is_web_ || style == detail::JsonStyle::route) {}
 
@@ -82,6 +83,7 @@ class JsonWriter {
     if (is_web_ && kind == Kind::enumeration && ValueReader(in_).number(number) &&
         std::abs(number) < rounded_by_javascript)
       return scalar.type().names.contains(static_cast<std::int64_t>(number));
+    if (kind == Kind::integer && keeps_integers_) return false;
     if (kind != Kind::integer && kind != Kind::floating)
       return kind != Kind::none && kind != Kind::text && kind != Kind::boolean;
     return ValueReader(in_).number(number) &&
@@ -207,6 +209,7 @@ class JsonWriter {
 
   ValueReader& in_;
   const bool is_readable_;
+  const bool keeps_integers_;
   const bool is_web_;
   const bool is_route_;
 };
@@ -344,8 +347,7 @@ bool copy_with_texts(const TypeTree& declared, const Around* around, ValueReader
 }
 
 /// Encodes the first parts of a key as a value, from their readable form.
-Result<Bytes> value_of_key_word(const TypeTree& type, std::string_view word) {
-  const ValueSource source{.subject = "The key"};
+Result<Bytes> value_of_key_word(const TypeTree& type, std::string_view word, const ValueSource& source) {
   if (!type.has_fields() || type.parts.empty()) return encode_word(type, word, source);
   if (!word.starts_with('[') && !word.starts_with('{'))
     return encode_word(type.parts[0], word, source).map([](const Bytes& part) { return '\x91' + part; });
@@ -386,18 +388,18 @@ Result<KeyStart> key_of_word(const TypeTree& stored, std::string_view word, bool
   // or the key of a row to correct. Decimals skip it, because it would read 5 as five of the smallest units.
   const bool has_decimal = has_scalar(type, [](const Scalar& one) { return one.kind() == Scalar::Kind::decimal; });
   if (auto key = has_decimal ? std::nullopt : key_of_stored_word(type, word, is_last)) return std::move(*key);
-  const Result<Bytes> value = value_of_key_word(type, word);
+  const Result<Bytes> value = value_of_key_word(type, word, {.subject = "The key"});
   if (auto key = value ? key_of_value(type, *value, is_last) : std::nullopt) return std::move(*key);
   return fail(Errc::invalid_argument, value ? "The key lacks a field" : value.error().message());
 }
 
 Result<KeyStart> key_of_json(const TypeTree& stored, JsonView key, bool is_last) {
   const TypeTree type = is_last ? stored : with_folded_texts(stored);
-  const ValueSource source{.subject = "The key"};
+  const ValueSource source{.subject = "The key", .needs_names = true, .style = detail::JsonStyle::transaction};
   const bool has_parts = key.is_array() || (key.is_object() && !key.bytes());
   const Result<Bytes> value =
       !type.has_fields() || type.parts.empty() ? encode_json(type, key, source)
-      : has_parts                              ? value_of_key_word(type, key.raw())
+      : has_parts                              ? value_of_key_word(type, key.raw(), source)
                   : encode_json(type.parts[0], key, source).map([](const Bytes& part) { return '\x91' + part; });
   if (auto start = value ? key_of_value(type, *value, is_last) : std::nullopt) return std::move(*start);
   return fail(Errc::invalid_argument, value ? "The key lacks a field" : value.error().message());

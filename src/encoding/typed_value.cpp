@@ -148,7 +148,8 @@ class JsonEncoder {
   }
 
   bool add_number(const Scalar& scalar, std::string_view digits) {
-    if (is_web() && scalar.type().is_wrapped_number())  // JavaScript would mean milliseconds, whatever the type's unit
+    // JavaScript would mean milliseconds, whatever the type's unit.
+    if ((is_web() || source_.style == detail::JsonStyle::transaction) && scalar.type().is_wrapped_number())
       return mismatch(scalar.expectation() + ", in a string. A number would not say its unit");
     if (is_web() && (scalar.kind() == Kind::decimal || scalar.kind() == Kind::enumeration))
       return succeeded(read(scalar, digits));

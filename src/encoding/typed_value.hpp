@@ -29,7 +29,7 @@ struct ValueSource {
   bool needs_names = false;  ///< refuses an enumeration's number that has no name. Calls allow it, for ids and flags
   /// If this is set, it gets each value first, and returns true if it has encoded it. Imports accept more spellings in this way.
   std::function<bool(const TypePlace&, JsonView, ValueWriter&)> read_spelling = {};
-  /// `route` and `web` each accept less than the other styles, which accept the same.
+  /// `route`, `web` and `transaction` each accept less than the other styles, which accept the same.
   detail::JsonStyle style = detail::JsonStyle::stored;
 };
 

@@ -228,6 +228,18 @@ TEST_CASE("a refused start gives its advice in the words of the file") {
   CHECK(life.txn().table("users").size() == 0);
 }
 
+TEST_CASE("a file cannot turn a decimal into an integer or back, unless the table is empty") {
+  const std::string exact = R"-("price": "decimal(2)")-", whole = R"("price": "i64")";
+  Life amounts(tables(users(exact)));
+  REQUIRE_OK(put(amounts, "users", 1, R"({"price": "12.50"})"));
+  CHECK_SAYS(amounts.open(tables(users(whole))), "from a decimal with 2 places to an integer");
+  Life counts(tables(users(exact)));
+  counts.upgrade(tables(users(whole)));
+  REQUIRE_OK(counts.migrate(0));
+  REQUIRE_OK(put(counts, "users", 1, R"({"price": 12})"));
+  CHECK_SAYS(counts.open(tables(users(exact))), "from an integer to a decimal with 2 places");
+}
+
 TEST_CASE("a file widens a key and the reference to it, which holds throughout") {
   Life life(tables(R"({"teams": {"key": "i32", "row": {}},
     "users": {"key": "i32", "row": {"team": "i32"}, "parts": {"of": {"reference": ["team"], "target": "teams", "cascade": true}}}})"));

@@ -26,9 +26,11 @@ class Hotel : public test::Cluster {
   }
   DB& db() { return (*this)[0]; }
   Result<void> run(const Work& work, const CallOptions& options = {}) { return db().transact(work, options); }
+  /// It uses another thread, so that it also works during a transaction.
   template <class Table>
   Result<void> put(const Table& table, const typename Table::Key& key, const typename Table::Value& row) {
-    return run([&](Transaction& txn) { txn.put(table, key, row); });
+    const Work work = [&](Transaction& txn) { txn.put(table, key, row); };
+    return std::async(std::launch::async, [&] { return run(work); }).get();
   }
   std::int64_t cents(const std::string& name) { return db().get(accounts, name).value().value().cents; }
   void restart(const Commands& commands) {
@@ -225,6 +227,30 @@ TEST_CASE("transact: it reads before it writes, and writes each row once") {
   CHECK_SAYS(hotel.run([](Transaction& txn) { txn.snapshot().table("flotilla:tokens").get("a"); }),
              "only declared tables");
   CHECK_SAYS(hotel.run([](Transaction& txn) { txn.snapshot().tables(); }), "cannot list tables");
+}
+
+TEST_CASE("transact: a refusal that the function has caught still discards all writes") {
+  Hotel hotel;
+  const auto catching = [&](const auto& mistake) {
+    return hotel.run([&](Transaction& txn) {
+      const auto kept = bookings(txn);
+      txn.put(bookings, 1, {});
+      CHECK_THROWS_AS(mistake(txn, kept), model::Rejected);
+    });
+  };
+  CHECK_SAYS(catching([](Transaction& txn, const auto&) { accounts(txn).get("a"); }), "before its first write");
+  CHECK_SAYS(catching([](Transaction&, const auto& kept) { kept.get(1); }), "before its first write");
+  CHECK_SAYS(catching([](Transaction& txn, const auto&) { txn.remove(bookings, 1); }), "twice");
+  CHECK_SAYS(catching([](Transaction& txn, const auto&) { txn.put(notes, 1, "a"); }), "model::writable()");
+  CHECK_FALSE(hotel.db().get(bookings, 1).value());
+}
+
+TEST_CASE("transact: it cannot begin within another one") {
+  Hotel hotel;
+  const Work inner = [](Transaction& txn) { txn.put(bookings, 1, {}); };
+  CHECK_SAYS(hotel.db().transact([&](Transaction&) { return hotel.run(inner); }), "within another one");
+  CHECK_FALSE(hotel.db().get(bookings, 1).value());
+  REQUIRE_OK(hotel.run(inner));
 }
 
 TEST_CASE("transact: a repeated request gets the first ending, also after conflicts and if its function now fails") {

@@ -1,5 +1,6 @@
 // transact() of the TypeScript client, against real members.
 import assert from 'node:assert/strict';
+import { AsyncResource } from 'node:async_hooks';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
@@ -10,7 +11,8 @@ import { connect, listen, patiently } from './support.mjs';
 
 const cluster = new Cluster();
 const { members } = cluster;
-const store = (client, name, cents) => client.transact((txn) => txn.put('accounts', name, { cents, email: null }));
+// It also works during a transaction, like another caller.
+const store = AsyncResource.bind((client, name, cents) => client.transact((txn) => txn.put('accounts', name, { cents, email: null })));
 const centsOf = (client, name) => client.transact(async (txn) => (await txn.get('accounts', name))?.cents);
 
 async function withdraw(txn, name, cents) {
@@ -71,9 +73,22 @@ test('mistakes are refused and change nothing', async (context) => {
   await refuses((txn) => txn.rows('accounts', { key: undefined }), /undefined/);
   await refuses((txn) => txn.rows('accounts', { start: 'a' }), /"start" is unknown/);
   await refuses((txn) => txn.get('acounts', 'm').catch(() => txn.remove('accounts', 'm')), /acounts/);
+  await refuses((txn) => (txn.remove('accounts', 'm'), txn.get('accounts', 'n').catch(() => {})), /first write/);
+  await refuses((txn) => (txn.remove('accounts', 'm'), assert.throws(() => txn.put('accounts', 'n'))), /undefined/);
+  await refuses((txn) => txn.get('accounts', 'none') && txn.remove('accounts', 'm'), /Await each read/);
+  await refuses(async (txn) => (txn.get('accounts', 'none'), await txn.get('accounts', 'm'), txn.remove('accounts', 'm')), /Await each read/);
+  await refuses((txn) => (withdraw(txn, 'm', 1).catch(() => {}), txn.remove('accounts', 'm')), /Await each read/);
+  await refuses(function* (txn) { yield txn.remove('accounts', 'm'); }, /generator/);
+  await refuses(async (txn) => (await txn.get('accounts', 'n'), client.transact((inner) => withdraw(inner, 'm', 1))), /within another/);
   const kept = await client.transact((txn) => txn);
   assert.throws(() => kept.remove('accounts', 'm'), /has ended/);
   assert.equal(await centsOf(client, 'm'), 1);
+});
+
+test('a function may write while reads that it has begun earlier are running', async (context) => {
+  const client = connect(context, members);
+  await Promise.all(['p', 'q'].map((name) => store(client, name, 10)));
+  assert.deepEqual(await client.transact((txn) => Promise.all(['p', 'q'].map((name) => withdraw(txn, name, 1)))), [9, 9]);
 });
 
 test('concurrent reads all join the basis, and a conflict that was caught still ends the attempt', async (context) => {

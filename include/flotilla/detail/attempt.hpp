@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <exception>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -93,6 +94,8 @@ class Attempt {
   void check_writable(std::string_view table);
   /// `write` has the bytes that the table stores now. This sets its `schema`.
   void write(RowWrite write);
+  /// Makes an exception the ending, even if the function catches it. The other writes would otherwise commit without this one.
+  void fail_with(std::exception_ptr refusal) noexcept;
   /// Also works after a write, but only for opening tables.
   const ReadTxn& snapshot_for_schema() const noexcept;
 

@@ -60,7 +60,8 @@ inline const TypesAround* target_of(const TypeTree& outer, const TypesAround* ar
 
 /// `readable` has names, ISO 8601 and other texts where `stored` has numbers (docs/values.md). `route` adds the forms of
 /// model::Blob and model::Nullable. `web` also leaves out the spellings that are meant for operators (Routes::uses_web_json).
-enum class JsonStyle : std::uint8_t { stored, readable, route, web };
+/// `transaction` is `readable`, but keeps each integer a number, because its reader computes with it.
+enum class JsonStyle : std::uint8_t { stored, readable, route, web, transaction };
 
 /// Returns an encoded value as JSON with the names of its fields; nullopt if it is not of this type.
 std::optional<std::string> json_of_value(const TypeTree& type, std::string_view value,

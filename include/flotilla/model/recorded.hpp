@@ -74,6 +74,7 @@ class RecordedTable {
   RecordedTable readable(bool is_readable = true) const;
   // For the library:
   detail::JsonStyle style() const { return style_; }
+  RecordedTable in_style(detail::JsonStyle style) const;
   const detail::TypeTree& key_type() const;
   const detail::TypeTree& row_type() const;
   bool has_index_table(std::string_view table) const;

@@ -11,6 +11,7 @@
 //   });
 #pragma once
 
+#include <exception>
 #include <optional>
 #include <string>
 #include <type_traits>
@@ -26,7 +27,8 @@
 namespace flotilla::detail {
 
 /// What the function of DB::transact() gets. It must read before its first write, although a loop that has begun may continue.
-/// It may write each row only once. Breaking either rule throws model::Rejected.
+/// It may write each row only once. Breaking either rule throws model::Rejected. Any exception of this class fails the
+/// transaction, even if the function catches it.
 class Transaction {
  public:
   /// For the library.
@@ -41,7 +43,7 @@ class Transaction {
 
   /// Stores a row at the commit. Unique indexes and rules are checked then.
   template <class Declared>
-  void put(const Declared& table, const typename Declared::Key& key, const typename Declared::Value& row) {
+  void put(const Declared& table, const typename Declared::Key& key, const typename Declared::Value& row) try {
     const OpenTable open = open_to_write(table);
     const auto& formats = table.formats();
     const std::size_t format = formats.format_of(open.tag().value_or(0));
@@ -52,13 +54,19 @@ class Transaction {
     if (format != formats.newest && encode_row_value(table.read_row(stored_key, value)) != encode_row_value(row))
       refuse_until_migrated(open.name());
     attempt_.write({std::string(open.name()), std::move(stored_key), std::move(value)});
+  } catch (...) {
+    attempt_.fail_with(std::current_exception());
+    throw;
   }
   /// Removes a row at the commit, if it exists.
   template <class Declared>
-  void remove(const Declared& table, const typename Declared::Key& key) {
+  void remove(const Declared& table, const typename Declared::Key& key) try {
     const OpenTable open = open_to_write(table);
     if (Bytes stored_key = table.keys().write(open, key); !stored_key.empty())
       attempt_.write({std::string(open.name()), std::move(stored_key), std::nullopt});
+  } catch (...) {
+    attempt_.fail_with(std::current_exception());
+    throw;
   }
 
  private:

@@ -129,7 +129,9 @@ class JsonTable {
       return scalar.is_floating() && value.raw() == "-0" && (out.number(-0.0), true);  // as JavaScript writes it
     };
     const std::string subject = fmt::format("in {} of {}, the row", key.raw().substr(0, key_bytes_max), declared_.name);
-    const Bytes value = encode_json(recorded_.row_type(), *row, {.subject = subject, .read_spelling = inspect}).value();
+    const encoding::ValueSource source{
+        .subject = subject, .needs_names = true, .read_spelling = inspect, .style = detail::JsonStyle::transaction};
+    const Bytes value = encode_json(recorded_.row_type(), *row, source).value();
     const auto format = std::ranges::find_if(
         declared_.formats, [this](const auto& one) { return detail::tag_of_layout(one.layout) == tag_; });
     try {
@@ -151,7 +153,7 @@ class JsonTable {
     }
     const std::vector<model::RecordedTable> tables = model::recorded_tables(place.txn, name).value();
     if (tables.empty()) detail::refuse_until_migrated(name);
-    return tables.front().readable(place.is_readable);
+    return tables.front().in_style(place.is_readable ? detail::JsonStyle::readable : detail::JsonStyle::transaction);
   }
 
   const ReadTxn& txn_;

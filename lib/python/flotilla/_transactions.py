@@ -3,8 +3,12 @@
 Invariant: commit n of a transaction has the request id ID/n, and is sent only after the log has answered commit n - 1
 with a conflict. So at most one of them takes effect, and a rerun with the same id finds it.
 """
+import contextvars
+import functools
+import hashlib
+import json
 import random
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from time import monotonic
 from typing import Any, TypeVar, cast
 
@@ -18,6 +22,8 @@ from ._tables import Row
 T = TypeVar("T")
 _CONFLICT = "transaction_conflict"
 _CONFLICTS_MAX = 50
+_ALL_KEYS: Any = object()
+_running: contextvars.ContextVar["Attempt"] = contextvars.ContextVar("flotilla.transaction")
 
 
 class Attempt:
@@ -29,6 +35,9 @@ class Attempt:
         self.writes: list[object] = []
         # That of a read. The basis lacks what that read has seen, so it counts even if the function has caught it.
         self.failure: Error | None = None
+        # That of a write or a late read. It counts too, because the other writes would otherwise commit alone.
+        self.refusal: Exception | None = None
+        self.open_reads = 0  # those that an asynchronous function has begun, but not finished
         self.has_ended = False
         self._cluster, self._style, self._deadline = cluster, style, deadline
 
@@ -42,14 +51,16 @@ class Attempt:
             raise TypeError("`keys` is a list of keys. For a single one, use get()")
         return [row and row["value"] for row in (await self._read({"table": table, "keys": list(keys)}))["rows"]]
 
-    async def rows(self, table: str, *, key: object = None, index: str | None = None, start: object = None,
+    async def rows(self, table: str, *, key: object = _ALL_KEYS, index: str | None = None, start: object = None,
                    stop: object = None, reverse: bool = False, limit: int | None = None) -> list[Row]:
         """Returns each Row with start <= key < stop, in the order of the table or of an `index`.
 
         `key` selects the rows whose key, or key in the index, begins with these parts.
         """
-        fields = {"table": table, "index": index, "key": key, "from": start, "to": stop, "reverse": reverse,
-                  "limit": limit}
+        if key is None:
+            raise TypeError("`key` cannot be None. To select all rows, leave it out")
+        fields = {"table": table, "index": index, "key": None if key is _ALL_KEYS else key, "from": start, "to": stop,
+                  "reverse": reverse, "limit": limit}
         found = await self._read({name: value for name, value in fields.items() if value is not None})
         return [Row(row["key"], row["value"]) for row in found["rows"]]
 
@@ -59,7 +70,19 @@ class Attempt:
 
     def write(self, fields: dict[str, object]) -> None:
         self._check_running()
-        self.writes.append(_json.plain(fields, is_typed=True))  # a copy, because the function may change its row
+        try:
+            self.writes.append(_json.plain(fields, is_typed=True))  # a copy, because the function may change its row
+        except Exception as error:
+            self.refusal = self.refusal or error
+            raise
+
+    def check_complete(self) -> None:
+        """Raises if the function has returned without doing all that it meant to do."""
+        if self.open_reads:
+            raise Error("the function has returned before one of its reads had ended. Await each read",
+                        "invalid_argument")
+        if self.refusal:
+            raise self.refusal
 
     async def post(self, route: str, fields: dict[str, object], request_id: str | None = None) -> Any:
         if (seconds := self._deadline - monotonic()) <= 0:
@@ -77,8 +100,9 @@ class Attempt:
         if self.failure:
             raise self.failure
         if self.writes:
-            raise Error("a transaction must read before its first write, because it does not see its own writes. "
-                        "Move this read up", "invalid_argument")
+            self.refusal = Error("a transaction must read before its first write, because it does not see its own "
+                                 "writes. Move this read up", "invalid_argument")
+            raise self.refusal
         try:
             found = await self.post("read", fields)
         except Error as error:
@@ -116,6 +140,9 @@ class Transacting:
         self._commits = 0
 
     async def run(self, function: Callable[[Attempt], Awaitable[T]], seconds: float) -> T:
+        if (outer := _running.get(None)) and not outer.has_ended:
+            raise Error("a transaction cannot begin within another one, because it would commit once for each of that "
+                        "one's attempts. Pass the outer `txn` to this function", "invalid_argument")
         deadline, conflicts = monotonic() + seconds, 0
         while True:
             begun = monotonic()
@@ -135,14 +162,17 @@ class Transacting:
 
     async def _attempt(self, function: Callable[[Attempt], Awaitable[T]], attempt: Attempt) -> T:
         failure: Exception | None = None
+        before = _running.set(attempt)
         try:
             result = await function(attempt)
+            attempt.check_complete()
             needs_commit = attempt.writes or self._is_repeatable
             sent = _json.encode(result, is_typed=True) if needs_commit else b"null"
         except Exception as error:
             failure = error
         finally:
             attempt.has_ended = True
+            _running.reset(before)
         if read := attempt.failure:
             if read.name == _CONFLICT:
                 raise _Conflicted(read.data[0])
@@ -183,6 +213,18 @@ class Transacting:
                     raise _Conflicted(error.data[0]) from None
 
 
-def label_of(function: object) -> str:
-    function = getattr(function, "func", function)  # of functools.partial
-    return str(getattr(function, "__name__", type(function).__name__))
+def label_of(function: object, args: Sequence[object]) -> str:
+    """Names a call, so that a request id that comes again with another function or other arguments is refused."""
+    keywords: dict[str, object] = {}
+    if isinstance(function, functools.partial):
+        args, keywords, function = (*function.args, *args), function.keywords, function.func
+    values = [list(map(_comparable, args)), {name: _comparable(value) for name, value in keywords.items()}]
+    digest = hashlib.sha256(json.dumps(values, sort_keys=True).encode()).hexdigest()[:32]
+    return f"{digest} {getattr(function, '__name__', type(function).__name__)}"
+
+
+def _comparable(value: object) -> object:
+    try:
+        return _json.plain(value, is_typed=True)
+    except (TypeError, ValueError):  # such as a connection, which another process cannot have again
+        return type(value).__name__

@@ -101,9 +101,15 @@ def _streaming(function: Callable[Concatenate[Calls, P], Source[T]]) -> Callable
 def _reading(function: Callable[Concatenate[Attempt, P], Coroutine[Any, Any, T]]
              ) -> Callable[Concatenate["Transaction", P], Coroutine[Any, Any, T]]:
     @functools.wraps(function)
-    async def method(self: "Transaction", /, *args: P.args, **options: P.kwargs) -> T:
-        async with self._turn:
-            return await function(self._attempt, *args, **options)
+    def method(self: "Transaction", /, *args: P.args, **options: P.kwargs) -> Coroutine[Any, Any, T]:
+        async def read() -> T:
+            try:
+                async with self._turn:
+                    return await function(self._attempt, *args, **options)
+            finally:
+                self._attempt.open_reads -= 1
+        self._attempt.open_reads += 1  # before the coroutine begins, because a forgotten `await` never begins it
+        return read()
     return method
 
 
@@ -147,8 +153,8 @@ class Client:
     async def transact(self, function: Callable[..., Awaitable[T]], *args: object, request_id: str | None = None,
                        timeout: Timeout | None = None) -> T:
         """Awaits `function(txn, *args)` as a transaction. See flotilla.remote.Client.transact()."""
-        return await self._calls.transact(lambda attempt: function(Transaction(attempt), *args), label_of(function),
-                                          request_id, timeout)
+        return await self._calls.transact(lambda attempt: function(Transaction(attempt), *args),
+                                          label_of(function, args), request_id, timeout)
 
     async def close(self) -> None:
         """Ends all streams, and closes the connections. A call that has begun makes no further attempt."""

@@ -143,10 +143,10 @@ class Client:
         """
         async def attempt(its: Attempt) -> T:
             result = function(Transaction(its), *args)
-            if inspect.isawaitable(result) or inspect.isgenerator(result):
+            if inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
                 raise TypeError("a transaction must end when its function returns. For `async def`, use flotilla.aio")
             return result
-        return run(self._calls.transact(attempt, label_of(function), request_id, timeout))
+        return run(self._calls.transact(attempt, label_of(function, args), request_id, timeout))
 
     def close(self) -> None:
         """Ends all streams, and closes the connections. A call that has begun makes no further attempt."""

@@ -26,6 +26,32 @@ function isConflict(failure) {
   return failure instanceof Rejected && failure.name === 'transaction_conflict';
 }
 
+/** @typedef {{ getStore(): Attempt | undefined, run<T>(attempt: Attempt | undefined, work: () => T): T }} Storage */
+/** @type {Storage | undefined} */
+let storage;
+
+/** Returns what knows the attempt whose function has caused the present code to run. Browsers have no such thing. */
+function running() {
+  /** @typedef {{ getBuiltinModule?(name: string): { AsyncLocalStorage: new () => Storage } | undefined }} Process */
+  const hooks = /** @type {{ process?: Process }} */ (globalThis).process?.getBuiltinModule?.('node:async_hooks');
+  return storage ??= hooks ? new hooks.AsyncLocalStorage() : { getStore: () => undefined, run: (_, work) => work() };
+}
+
+/**
+ * A promise that knows whether anybody has asked for its result.
+ * @template T
+ * @extends {Promise<T>}
+ */
+class Read extends Promise {
+  isAwaited = false;
+
+  /** @type {Promise<T>['then']} */
+  then(fulfilled, rejected) {
+    this.isAwaited = true;
+    return super.then(fulfilled, rejected);
+  }
+}
+
 /** One run of a transaction's function. */
 class Attempt {
   basis = '';
@@ -38,7 +64,15 @@ class Attempt {
    * @type {{ reason: unknown } | undefined}
    */
   failure;
+  /**
+   * That of a write or a late read. It counts too, because the other writes would otherwise commit alone.
+   * @type {{ reason: unknown } | undefined}
+   */
+  refusal;
   hasEnded = false;
+  /** @type {Read<unknown>[]} */
+  #given = [];
+  #unfinished = 0;
   /** @type {Promise<unknown>} Reads take turns, because each one extends the basis of the last. */
   reads = Promise.resolve();
   #send;
@@ -52,8 +86,10 @@ class Attempt {
   read(fields) {
     this.#checkRunning();
     if (this.writes.length > 0) {
-      throw new FlotillaError('a transaction must read before its first write, because it does not see its own writes. Move this read up',
-        'invalid_argument');
+      const reason = new FlotillaError('a transaction must read before its first write, because it does not see its own writes. ' +
+        'Move this read up', 'invalid_argument');
+      this.refusal ??= { reason };
+      throw reason;
     }
     const rest = stringify(fields).slice(1);
     const found = this.reads.then(async () => {
@@ -66,13 +102,49 @@ class Attempt {
     return found;
   }
 
+  /**
+   * Returns the result of `work` in a promise that the function must await.
+   * @template T
+   * @param {() => Promise<T>} work
+   * @returns {Promise<T>}
+   */
+  give(work) {
+    ++this.#unfinished;
+    /** @type {Read<T>} */
+    const read = new Read((resolve) => { resolve(work().finally(() => --this.#unfinished)); });
+    read.catch(() => undefined); // a forgotten read must not end the process
+    read.isAwaited = false;
+    this.#given.push(read);
+    return read;
+  }
+
   /** @param {object} fields */
   write(fields) {
     this.#checkRunning();
-    if (Object.values(fields).some((one) => one === undefined || one instanceof Promise)) {
-      throw new TypeError('a key or a row cannot be undefined or a promise');
+    try {
+      if (Object.values(fields).some((one) => one === undefined || one instanceof Promise)) {
+        throw new TypeError('a key or a row cannot be undefined or a promise');
+      }
+      this.writes.push(stringify(fields));
+    } catch (reason) {
+      this.refusal ??= { reason };
+      throw reason;
     }
-    this.writes.push(stringify(fields));
+  }
+
+  /**
+   * Throws if the function has returned without doing all that it meant to do.
+   * @param {unknown} result
+   */
+  checkComplete(result) {
+    if (Object.prototype.toString.call(result).endsWith('Generator]')) {
+      throw new TypeError('a transaction must end when its function returns, so that cannot be a generator');
+    }
+    if (this.#unfinished > 0 || this.#given.some((read) => !read.isAwaited)) {
+      throw new FlotillaError('the function has returned without the result of one of its reads. Await each read, and each function ' +
+        'that reads', 'invalid_argument');
+    }
+    if (this.refusal) throw this.refusal.reason;
   }
 
   #checkRunning() {
@@ -96,8 +168,8 @@ export class Transaction {
    * @param {unknown} key
    * @returns {Promise<Row | undefined>}
    */
-  async get(table, key) {
-    return /** @type {Row | undefined} */ ((await this.getMany(table, [key]))[0]);
+  get(table, key) {
+    return this.#attempt.give(async () => /** @type {Row | undefined} */ ((await this.getMany(table, [key]))[0]));
   }
 
   /**
@@ -107,9 +179,11 @@ export class Transaction {
    * @param {readonly unknown[]} keys
    * @returns {Promise<(Row | undefined)[]>}
    */
-  async getMany(table, keys) {
-    const { rows } = await this.#attempt.read({ table, keys });
-    return rows.map((row) => isObject(row) ? /** @type {Row} */ (untyped(row.value)) : undefined);
+  getMany(table, keys) {
+    return this.#attempt.give(async () => {
+      const { rows } = await this.#attempt.read({ table, keys });
+      return rows.map((row) => isObject(row) ? /** @type {Row} */ (untyped(row.value)) : undefined);
+    });
   }
 
   /**
@@ -118,10 +192,12 @@ export class Transaction {
    * @param {RangeOptions} [range]
    * @returns {Promise<{ key: Key, value: Row }[]>}
    */
-  async rows(table, range = {}) {
-    // Without its key, the read would select all rows.
-    if (!isObject(range) || ('key' in range && range.key === undefined)) throw new TypeError('a range is an object whose `key` is not undefined');
-    return /** @type {{ key: Key, value: Row }[]} */ (untyped((await this.#attempt.read({ ...range, table })).rows));
+  rows(table, range = {}) {
+    return this.#attempt.give(async () => {
+      // Without its key, the read would select all rows.
+      if (!isObject(range) || ('key' in range && range.key === undefined)) throw new TypeError('a range is an object whose `key` is not undefined');
+      return /** @type {{ key: Key, value: Row }[]} */ (untyped((await this.#attempt.read({ ...range, table })).rows));
+    });
   }
 
   /**
@@ -130,10 +206,12 @@ export class Transaction {
    * @param {readonly (SqlValue | boolean)[]} [args]
    * @returns {Promise<Rows>}
    */
-  async sql(statement, args = []) {
-    checkStatement(statement, args);
-    const { columns, types, rows } = /** @type {Required<Rows>} */ (untyped(await this.#attempt.read({ sql: statement, args })));
-    return { columns, types, rows };
+  sql(statement, args = []) {
+    return this.#attempt.give(async () => {
+      checkStatement(statement, args);
+      const { columns, types, rows } = /** @type {Required<Rows>} */ (untyped(await this.#attempt.read({ sql: statement, args })));
+      return { columns, types, rows };
+    });
   }
 
   /**
@@ -184,6 +262,10 @@ export class Transacting {
    */
   async run(run) {
     const { timeoutMs, signal = new AbortController().signal } = this.#options;
+    if (running().getStore()?.hasEnded === false) {
+      throw new FlotillaError('a transaction cannot begin within another one, because it would commit once for each of that one\'s ' +
+        'attempts. Pass the outer `txn` to this function', 'invalid_argument');
+    }
     for (let conflicts = 1; ; ++conflicts) {
       signal.throwIfAborted();
       const begun = performance.now();
@@ -211,11 +293,13 @@ export class Transacting {
    * @returns {Promise<{ result: unknown } | { conflict: Rejected }>}
    */
   async #attempt(run) {
-    const attempt = new Attempt((body) => this.#requests.read(body, this.#limits()));
+    // A read may open the socket, whose callbacks must not count as a part of the function.
+    const attempt = new Attempt((body) => running().run(undefined, () => this.#requests.read(body, this.#limits())));
     const { isRepeatable } = this.#options;
     let result, sent, failure;
     try {
-      result = await run(new Transaction(attempt));
+      result = await running().run(attempt, () => run(new Transaction(attempt)));
+      attempt.checkComplete(result);
       // In an array, so that undefined stays distinct from null.
       if (attempt.writes.length > 0 || isRepeatable) sent = stringify(result === undefined ? [] : [result]);
     } catch (reason) {

@@ -13,6 +13,7 @@
 #include "cli/common/connection.hpp"
 #include "cli/common/pipes.hpp"
 #include "cli/common/report.hpp"
+#include "cli/online/decisions.hpp"
 #include "client/internal_calls.hpp"
 #include "flotilla/detail/address_timeout.hpp"
 #include "flotilla/detail/thread.hpp"
@@ -49,6 +50,10 @@ struct UpkeepWords {
   ConnectionWords connection;
   std::string file;
   bool local = false;
+};
+
+struct FormatWords : Surveying {
+  ConnectionWords connection;
   bool yes = false;
 };
 
@@ -167,9 +172,13 @@ int run_checkpoint(const UpkeepWords& words) {
   return Exit::done;
 }
 
-int run_upgrade_format(const UpkeepWords& words) {
+int run_upgrade_format(const FormatWords& words) {
   auto client = connect(words.connection);
   if (!client) return refuse(client.error());
+  // The log would refuse too, but a learner of 1.2 cannot apply even that entry, and would need a copy of the database.
+  Survey survey(client_options(words.connection));
+  if (const auto ready = ask_upgraded_cluster(survey, "Upgrade or remove it first"); !ready)
+    return refuse(ready.error());
   if (!confirmed("Afterwards, no member can go back to release 1.2. Upgrade the format?", words.yes))
     return refuse(Error(Errc::invalid_argument, "Nothing was changed."));
   const auto done = client->command(state::upgrade_format_command, {}).get();
@@ -200,7 +209,7 @@ void add_upkeep(Program& program) {
   };
   add("compact", "give unused space of a member's database back to its disk", run_compact);
   add("checkpoint", "shorten the next start of a member, by making its database durable now", run_checkpoint);
-  auto [verb, words] = program.add<UpkeepWords>("upgrade-format", "switch a database from 1.2 to the newest format",
+  auto [verb, words] = program.add<FormatWords>("upgrade-format", "switch a database from 1.2 to the newest format",
                                                 upgrade_format_details, run_upgrade_format);
   verb.add_flag("--yes", words.yes, "do not ask");
   add_connection(verb, words.connection);

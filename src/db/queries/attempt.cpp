@@ -33,11 +33,6 @@ constexpr std::size_t visited_pairs_max = 250'000;
 constexpr std::size_t entry_reserve_bytes = 2048;
 constexpr std::size_t label_bytes_max = 1024;
 
-Rejected late_read() {
-  return {Errc::invalid_argument,
-          "a transaction must read before its first write, because it does not see its own writes. Move this read up"};
-}
-
 Error too_many_reads(std::string_view table) {
   return {
       Errc::invalid_argument,
@@ -84,20 +79,29 @@ struct Attempt::Parts {
   std::size_t written_bytes = 0;
   std::set<std::string, std::less<>> writable = {};  ///< the tables that check_writable() has accepted
   std::optional<Error> denial = {};                  ///< of a write. It counts even if the function has caught it
+  std::exception_ptr refusal = {};                   ///< the first one of a write or a late read, which counts too
   Result<Bytes> ending = {};
 
   Result<void> permit(Permission::Kind kind, std::string_view table = {}) const {
     if (caller.name().empty()) return {};
-    if (auto refusal = state::refuse_transaction(caller.name())) return fail(std::move(*refusal));
+    if (auto refused = state::refuse_transaction(caller.name())) return fail(std::move(*refused));
     const Reading::Unnoticed unnoticed(txn);
     return caller.check(txn, {kind, table});
   }
 
+  [[noreturn]] void refuse_late_read() {
+    const Rejected late(
+        Errc::invalid_argument,
+        "a transaction must read before its first write, because it does not see its own writes. Move this read up");
+    if (!refusal) refusal = std::make_exception_ptr(late);
+    throw Rejected(late);
+  }
+
   /// Once there are writes, this allows only what a loop over an index needs: single rows that were not written.
-  void check_late_read(std::string_view table, std::optional<std::string_view> key) const {
+  void check_late_read(std::string_view table, std::optional<std::string_view> key) {
     if (writes.empty()) return;
     if (!key || schema->find(table) == nullptr || written.contains({std::string(table), Bytes(*key)}))
-      throw late_read();
+      refuse_late_read();
   }
 
   Result<void> add_checks(state::ReadSet reads) {
@@ -185,6 +189,8 @@ Result<void> Attempt::run(const std::function<Result<Bytes>()>& function, const 
   scope.emplace(parts.txn, parts.caller.name(), must_stop, true);
   scope->before_read = [&parts](std::string_view table, auto key) { parts.check_late_read(table, key); };
   parts.ending = ending_of(function);
+  if (parts.refusal && parts.ending)
+    parts.ending = ending_of([&parts]() -> Result<Bytes> { std::rethrow_exception(parts.refusal); });
   state::ReadSet reads = scope->take_reads();
   if (scope->interruption()) parts.ending = fail(*scope->interruption());
   scope.reset();
@@ -204,8 +210,12 @@ Result<void> Attempt::run(const std::function<Result<Bytes>()>& function, const 
 }
 
 const ReadTxn& Attempt::snapshot() const {
-  if (!parts_->writes.empty()) throw late_read();
+  if (!parts_->writes.empty()) parts_->refuse_late_read();
   return parts_->txn;
+}
+
+void Attempt::fail_with(std::exception_ptr refusal) noexcept {
+  if (!parts_->refusal) parts_->refusal = std::move(refusal);
 }
 
 const ReadTxn& Attempt::snapshot_for_schema() const noexcept {

@@ -46,7 +46,14 @@ class Transacting {
   using Function = std::function<Result<Bytes>(Attempt&)>;
 
   Transacting(DbImpl& db, std::string_view label, const Function& function, const CallOptions& options)
-      : db_(db), label_(label), function_(function), options_(options) {}
+      : db_(db), label_(label), function_(function), options_(options) {
+    runs_in_this_thread = true;
+  }
+  Transacting(const Transacting&) = delete;
+  Transacting& operator=(const Transacting&) = delete;
+  ~Transacting() { runs_in_this_thread = false; }
+
+  static inline thread_local bool runs_in_this_thread = false;
 
   Result<Bytes> run() {
     for (unsigned conflicts = 1;; ++conflicts) {
@@ -145,6 +152,11 @@ Result<Bytes> transact(DB& db, std::string_view label, const std::function<Resul
   if (impl == nullptr) return fail(db.read().error());
   if (auto refused = impl->refuse()) return fail(std::move(*refused));
   if (impl->would_block_itself()) return fail(Error(Errc::would_deadlock));
+  if (Transacting::runs_in_this_thread) {
+    return fail(Errc::invalid_argument,
+                "a transaction cannot begin within another one, because it would commit once for each of that one's "
+                "attempts. Pass the outer Transaction to this function");
+  }
   return Transacting(*impl, label, function, options).run();
 }
 

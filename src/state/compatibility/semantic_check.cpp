@@ -7,6 +7,7 @@
 
 #include "encoding/meaning.hpp"
 #include "encoding/type_tree.hpp"
+#include "state/compatibility/edit_advice.hpp"
 #include "state/compatibility/retyping.hpp"
 #include "state/compatibility/type_check.hpp"
 #include "state/schema/declared.hpp"
@@ -22,6 +23,9 @@ using Misreading = std::optional<std::string>;
 constexpr std::string_view keep_numbers =
     "Leave existing enumerators and alternatives as they are, and add new ones at the end. Any other change needs a "
     "model::layout() with functions, or model::was() for a key";
+constexpr std::string_view keep_numbers_in_file =
+    "Keep each type as it is, and add the new names of an enum at its end. For any other change, export the rows and "
+    "import them into a new table";
 
 /// The keys of a table, or its rows in one layout, with the meaning in which they were written and the one in which
 /// this program reads them.
@@ -135,7 +139,11 @@ TableChange change_of(const detail::TableDeclaration& table, const StoredTable& 
     const ComparedPart compared(part);
     const encoding::MeaningChange& change = compared.change;
     all.is_any = all.is_any || part.format == nullptr || part.format == &stored.format;
-    if (change.conflict) all.conflict = fmt::format("{}. {}", *change.conflict, keep_numbers);
+    if (change.conflict)
+      all.conflict = fmt::format("{}. {}", *change.conflict, table.is_from_file ? keep_numbers_in_file : keep_numbers);
+    // Released programs may turn their cents into a decimal, so only a table file is refused.
+    if (change.rescaled && table.is_from_file)
+      all.conflict = fmt::format("{}, which would change its values. {}", *change.rescaled, advice_on_file_rows);
     all.renames.insert(all.renames.end(), change.renames.begin(), change.renames.end());
   }
   for (const StoredIndex& index : stored.indexes) {

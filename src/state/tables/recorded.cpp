@@ -124,8 +124,12 @@ bool RecordedTable::has_text_rows() const {
 }
 
 RecordedTable RecordedTable::readable(bool is_readable) const {
+  return in_style(is_readable ? detail::JsonStyle::readable : detail::JsonStyle::stored);
+}
+
+RecordedTable RecordedTable::in_style(detail::JsonStyle style) const {
   RecordedTable copy = *this;
-  copy.style_ = is_readable ? detail::JsonStyle::readable : detail::JsonStyle::stored;
+  copy.style_ = style;
   return copy;
 }
 

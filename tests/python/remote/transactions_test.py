@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """transact() of both remote clients. usage: transactions_test.py FLOTILLA DECLARED_TABLES"""
 import asyncio
+import contextvars
 import decimal
+import functools
 import itertools
 import json
 import random
@@ -10,7 +12,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 from flotilla import aio
-from flotilla.remote import Conflict, Error, OutcomeUnknown, Unavailable
+from flotilla.remote import Conflict, Error, OutcomeUnknown, Transaction, Unavailable
 from remote_case import LOOP, PATIENCE, RemoteCase, main, program, wait_until
 
 TABLES = {
@@ -32,7 +34,9 @@ def on_loop(work):
 
 
 def store(client, name, cents):
-    client.transact(lambda txn: txn.put('accounts', name, {'cents': cents, 'email': None}))
+    """Also works during a transaction, like another caller."""
+    row = {'cents': cents, 'email': None}
+    contextvars.Context().run(client.transact, lambda txn: txn.put('accounts', name, row))
 
 
 def withdraw(txn, name, cents):
@@ -97,6 +101,47 @@ class OneMember(TransactionCase):
         kept = self.direct.transact(lambda txn: txn)
         self.assertIn('has ended', str(self.raised(Error, kept.remove, 'accounts', 'a')))
         self.assertEqual(self.cents(), 100)
+
+    def test_a_refusal_that_the_function_has_caught_still_discards_all_writes(self):
+        def catching(txn, mistake):
+            txn.remove('accounts', 'a')
+            self.raised(Exception, mistake, txn)
+        self.assertIn('first write', str(self.raised(Error, self.direct.transact, catching,
+                                                     lambda txn: txn.get('accounts', 'b'))))
+        self.raised(TypeError, self.direct.transact, catching, lambda txn: txn.put('accounts', 'b', object()))
+        self.assertEqual(self.cents(), 100)
+
+    def test_a_nested_transaction_a_forgotten_await_and_a_missing_key_are_refused(self):
+        client = aio.Client([self.served.address], timeout=PATIENCE)
+        forgotten = []
+
+        async def forgetful(txn):
+            forgotten.append(txn.get('accounts', 'none'))
+            txn.remove('accounts', 'a')
+
+        async def nesting(txn):
+            await client.transact(forgetful)
+        self.assertIn('Await each read', str(self.raised(Error, on_loop, client.transact(forgetful))))
+        forgotten[0].close()
+        self.assertIn('within another', str(self.raised(Error, on_loop, client.transact(nesting))))
+        on_loop(client.close())
+        self.assertIn('within another', str(self.raised(Error, self.direct.transact,
+                                                        lambda txn: self.direct.transact(withdraw, 'a', 1))))
+        self.raised(TypeError, self.direct.transact, lambda txn: txn.rows('accounts', key=None))
+        self.assertEqual(self.cents(), 100)
+
+    def test_a_request_id_with_other_arguments_is_refused(self):
+        def pay(txn, unsendable, order):
+            return withdraw(txn, order['name'], order['cents'])[1]
+        for order in {'name': 'a', 'cents': 30}, {'cents': 30, 'name': 'a'}:
+            self.assertEqual(self.direct.transact(pay, object(), order, request_id='r'), 70)
+        other = {'name': 'a', 'cents': 5}
+        self.assertIn('already used', str(self.raised(Error, self.direct.transact, pay, object(), other,
+                                                      request_id='r')))
+        self.direct.transact(functools.partial(withdraw, cents=1), 'a', request_id='s')
+        self.assertIn('already used', str(self.raised(Error, self.direct.transact, functools.partial(withdraw, cents=2),
+                                                      'a', request_id='s')))
+        self.assertEqual(self.cents(), 69)
 
     def test_a_conflict_that_the_function_has_caught_still_ends_its_attempt(self):
         runs = itertools.count()
@@ -199,6 +244,16 @@ class Values(RemoteCase):
             client.transact(lambda txn: [txn.put('samples', key, row) for key, row in txn.rows('samples')])
             self.assertIn('value', before)
             self.assertEqual(stored(), before)
+
+    def test_a_row_has_names_and_times_as_texts_and_refuses_numbers_that_could_mean_something_else(self):
+        client = self.client(self.serve(program.Program(sys.argv[2], {'VERSION': 'values'})))
+        client.transact(lambda txn: txn.put('samples', REF, SAMPLE))
+        row = client.transact(lambda txn: txn.get('samples', REF))
+        for field in 'state', 'due', 'seen', 'delay', 'big', 'huge':
+            self.assertEqual(row[field], SAMPLE[field])
+        for field, number in {'seen': 1769940000000, 'delay': 60, 'state': 7}.items():
+            refusal = self.raised(Error, client.transact, Transaction.put, 'samples', REF, SAMPLE | {field: number})
+            self.assertIn(f'.{field} must be', str(refusal))
 
 
 def selected(rows, way, number):
