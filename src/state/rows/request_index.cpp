@@ -152,10 +152,12 @@ int RequestIndex::merge(const Rows& rows, std::uint32_t partition, std::uint64_t
   });
   if (code != 0) return code;
   if (!is_intact) return load_all_requests(rows);  // a new checksum would hide the damage
-  // It still has the entries that expire now, because this batch may be aborted.
-  auto filter = std::make_unique<Filter>();
-  for (const Entry& entry : entries) filter->add(entry.hash);
-  partitions_[partition].filter = std::move(filter);
+  // The filter keeps the entries that expire now, because this batch may be aborted. A second round in one batch lacks them.
+  if (new_merges_ < partition_count()) {
+    auto filter = std::make_unique<Filter>();
+    for (const Entry& entry : entries) filter->add(entry.hash);
+    partitions_[partition].filter = std::move(filter);
+  }
   std::erase_if(entries, [time](const Entry& entry) { return entry.expires() <= time; });
   std::sort(entries.begin(), entries.end());
   entries.erase(std::unique(entries.begin(), entries.end()), entries.end());
