@@ -157,8 +157,9 @@ test('a row that is read and written keeps its bytes', async (context) => {
   const client = connect(context, typed.members);
   const ref = '123e4567-e89b-12d3-a456-426614174000';
   const sample = (level) => [new Uint8Array([255]), null, true, -128, -(2n ** 63n), 2n ** 64n - 1n, 0.1, level, '-12.50', 'paid', '2026-02-01',
-    '2026-02-01T10:00:00.000001Z', '-PT1M', [null, 'ü'], [2, 0], [0, 255], { b: 2, a: 1 }, [[10, true], [9, false], [10, false]], [0, ref],
-    ['1.00', '2026-02-01', [['2.00', '2026-02-02', []]]]];
+    '2026-02-01T10:00:00.000001Z', '-PT1M', [null, 'ü'], [2, 0], [0, 255],
+    { b: '2026-01-02T00:00:00Z', a: '2026-01-01T00:00:00Z' }, [[10, true], [9, false], [10, false]],
+    [0, ref], ['1.00', '2026-02-01', [['2.00', '2026-02-02', []]]]];
   const stored = async () => (await (await typed.members[0].fetch('/tables/samples')).json()).rows;
   const all = new Set();
   for (const level of [0, -0, 1, 1e300, 5e-324, 10n ** 17n, 10n ** 19n, NaN, -Infinity]) {
