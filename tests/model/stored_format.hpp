@@ -7,6 +7,7 @@
 #include "state/rows/rows.hpp"
 #include "state/txn/change_rows.hpp"
 #include "state/txn/database.hpp"
+#include "state/values/stored_schema.hpp"
 
 namespace flotilla::model_test {
 

@@ -145,6 +145,7 @@ TEST_CASE("a generic lambda may read its row by value, as released programs do")
   Town town;
   REQUIRE_OK(town.run([](WriteTxn& txn) {
     std::string seen;
+    // NOLINTNEXTLINE(performance-unnecessary-value-param): the copy is what this tests.
     const User after = users(txn).update(1, [&](auto user) { seen = user.email; });
     CHECK(seen == after.email);
   }));

@@ -1,4 +1,6 @@
 // How tables and their types appear in SQL, also while they change.
+#include <fmt/format.h>
+
 #include "lib/sql/shop.hpp"
 #include "model/life.hpp"
 #include "state/txn/txn_state.hpp"

@@ -2,6 +2,7 @@
 #include <cstdlib>
 #include <future>
 
+#include <fmt/format.h>
 #include <sqlite3.h>
 
 #include "flotilla/model/sign_ins.hpp"
