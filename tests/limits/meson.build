@@ -1,8 +1,8 @@
 # The table "Sizes" of docs/limits.md, at each limit and just beyond it. The suite `limits` is an extended check: it needs an
 # optimised build without sanitizers, and several gigabytes of memory and disk space.
 test('limits_listed', find_program('listed.sh'), suite: 'style')
-limits_tests = executable('test_limits', 'capacity_test.cpp', 'sizes_test.cpp', 'writes_test.cpp', link_with: standard_lib,
-  include_directories: lib_include, dependencies: [db_dep, test_dep], build_by_default: false)
+limits_tests = executable('test_limits', 'capacity_test.cpp', 'sizes_test.cpp', 'transactions_test.cpp', 'writes_test.cpp',
+  link_with: standard_lib, include_directories: lib_include, dependencies: [db_dep, test_dep], build_by_default: false)
 test('limits_sizes', limits_tests, args: '--test-suite=limits.sizes', suite: ['limits', 'extended'], timeout: 600, verbose: true)
 test('limits_capacity', limits_tests, args: '--test-suite=limits.capacity', suite: ['limits', 'extended'], timeout: 600, verbose: true,
   is_parallel: false)
