@@ -39,6 +39,7 @@ class ByteSink {
   /// Returns all bytes, and leaves the sink empty.
   Bytes take() {
     if (!spilled_.empty()) return take_spilled();
+    if (used_ == 0) return {};  // otherwise GCC warns that the buffer is not initialized
     return {reinterpret_cast<const char*>(buffer_), std::exchange(used_, 0)};
   }
   /// Returns all bytes without an allocation, if they fit into the buffer. The view is valid until the next change.
