@@ -113,7 +113,7 @@ class S3(ArchiveCase):
             member.kill()
         self.upload(members)
         written = {name: data for member in members for name, data in contents(member.archive).items()
-                   if name.suffix in ('.journal', '.backup')}
+                   if name.suffix in ('.journal', '.backup') or name.name == 'succession'}
         for member in members:
             shutil.rmtree(member.directory)
             shutil.rmtree(member.archive)
