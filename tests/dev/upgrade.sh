@@ -22,20 +22,25 @@ build_revision() {
   (cd "$tree" && build "$2" src/cli/flotilla)
 }
 
-# upgrade_schema TREE SCRIPT: runs today's accounts.cpp on the release that was built there, and on this build.
-upgrade_schema() {
-  grep -q accounts.cpp "$1/meson.build" ||
-    echo "executable('accounts', '../../../tests/formats/accounts.cpp', dependencies: flotilla_dep)" >>"$1/meson.build"
-  (cd "$1" && build quick accounts) && build release tests/formats/accounts &&
-    python3 -B "tests/formats/$2" "$1/build/quick/accounts" build/release/tests/formats/accounts
+# run_on_both TREE PROGRAM SCRIPT: compiles today's tests/PROGRAM.cpp against the release that was built in TREE and against this
+# build, and passes both programs to the script. The copy gets a new name, because the release has an older file of the same one.
+run_on_both() {
+  local name=todays_${2##*/}
+  cmp -s "tests/$2.cpp" "$1/$name.cpp" || cp "tests/$2.cpp" "$1/$name.cpp" || return 1
+  grep -q "$name" "$1/meson.build" || echo "executable('$name', '$name.cpp', dependencies: flotilla_dep)" >>"$1/meson.build"
+  (cd "$1" && build quick "$name") && build release "tests/$2" &&
+    python3 -B "tests/formats/$3" "$1/build/quick/$name" "build/release/tests/$2"
 }
 
-# upgrade_answers TREE: runs today's fatal_commands.cpp on the release 1.2 that was built there, and on this build.
-upgrade_answers() {
-  grep -q fatal_commands.cpp "$1/meson.build" ||
-    echo "executable('fatal', '../../../tests/cli/fatal_commands.cpp', dependencies: flotilla_dep)" >>"$1/meson.build"
-  (cd "$1" && build quick fatal) && build release tests/cli/fatal_commands &&
-    python3 -B tests/formats/answers.py "$1/build/quick/fatal" build/release/tests/cli/fatal_commands
+# check_programs TREE VERSION: runs the checks with own programs that this release allows.
+check_programs() {
+  case $2 in
+    'flotilla 1.1.'*) run_on_both "$1" formats/accounts schema_upgrade.py ;;
+    'flotilla 1.2.'*)
+      run_on_both "$1" formats/accounts derived_upgrade.py && run_on_both "$1" formats/accounts format_upgrade.py &&
+        run_on_both "$1" cli/fatal_commands answers.py
+      ;;
+  esac
 }
 
 [ $# -gt 0 ] || die "upgrade needs an older program or a git revision" "./dev upgrade --help says more"
@@ -48,10 +53,7 @@ for word in "$@"; do
     commit=$(git rev-parse --quiet --verify "$word^{commit}") || die "\"$word\" is neither a program nor a git revision"
     build_revision "$commit" quick || exit 1
     older=build/upgrade/$commit/build/quick/src/cli/flotilla
-    [[ $("$older" --version) != 'flotilla 1.1.'* ]] || upgrade_schema "build/upgrade/$commit" schema_upgrade.py || { echo "upgrade: FAILED"; exit 1; }
-    [[ $("$older" --version) != 'flotilla 1.2.'* ]] || upgrade_schema "build/upgrade/$commit" derived_upgrade.py || { echo "upgrade: FAILED"; exit 1; }
-    [[ $("$older" --version) != 'flotilla 1.2.'* ]] || upgrade_schema "build/upgrade/$commit" format_upgrade.py || { echo "upgrade: FAILED"; exit 1; }
-    [[ $("$older" --version) != 'flotilla 1.2.'* ]] || upgrade_answers "build/upgrade/$commit" || { echo "upgrade: FAILED"; exit 1; }
+    check_programs "build/upgrade/$commit" "$("$older" --version)" || { echo "upgrade: FAILED"; exit 1; }
   fi
   programs+=("$older")
 done
