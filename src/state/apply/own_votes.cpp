@@ -75,7 +75,6 @@ void OwnVotes::keep(files::FileSystem& files, std::string path, bool waits) {
 
 void OwnVotes::save(Index checkpoint) const {
   std::string body;
-  bool has_open_votes = false;
   {
     const std::lock_guard lock(mutex_);
     if (files_ == nullptr || own_.voting.is_only_voter) return;
@@ -86,13 +85,11 @@ void OwnVotes::save(Index checkpoint) const {
     for (const auto& [index, configuration] : known) Encoder(body).u64(index.value).bytes(raft::encode(configuration));
     const Index from = own_.chain.has(checkpoint) ? std::max(confirmed, own_.chain.first()) : checkpoint.next();
     own_.chain.encode(body, from, checkpoint);
-    has_open_votes = from < checkpoint;
   }
   std::string bytes;
   Encoder(bytes).raw(votes_magic).u32(crc32c(body)).bytes(body);
-  // A decision about these entries needs their votes, also after a power loss.
-  if (has_open_votes) return static_cast<void>(files::write_file_durably(*files_, path_, bytes));
-  if (const auto file = files::open_or_create(*files_, path_)) static_cast<void>((*file)->write_at(0, bytes));
+  // Even after a power loss, a decision needs the open votes, and the receiver of a snapshot needs to hear what is confirmed.
+  static_cast<void>(files::write_file_durably(*files_, path_, bytes));
 }
 
 void OwnVotes::use(const DigestAt& last, const Voting& voting) {

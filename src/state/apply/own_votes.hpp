@@ -56,7 +56,8 @@ class OwnVotes {
   /// From now on, answers wait for votes if `waits` is set and the cluster can vote. save() writes to `path`, and this takes
   /// from there what an earlier run knew. Call it before the first entry is applied.
   void keep(files::FileSystem& files, std::string path, bool waits);
-  /// Writes what the next start could not compute if it began with this checkpoint. A lost file only makes decisions rarer.
+  /// Writes what the next start could not compute if it began with this checkpoint. If the file is lost, a decision
+  /// or a snapshot may have to wait for more voters.
   void save(Index checkpoint) const;
 
   /// The database now ends at `last`. Earlier votes count only if this continues them.

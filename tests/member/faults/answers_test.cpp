@@ -149,6 +149,25 @@ TEST_CASE("an answer stays although one of its two voters is lost and the third 
   members.check_settled_on("b");
 }
 
+TEST_CASE("after a power loss, a voter that is far behind takes the snapshot of the only other one") {
+  Supervised members;
+  for (const auto& member : members.all) {
+    member->options().trailing_entries = 8;
+    member->options().checkpoint_interval = 1s;
+  }
+  members.start_all();
+  members.await_whole();
+  for (std::size_t i = 0; i < 3; ++i) members.write(i, 1);
+  members.close(2);
+  for (int i = 0; i < 40; ++i) members.write(0);
+  members.scheduler.run_for(10s);
+  for (const std::size_t i : {0U, 1U}) members[i].lose_power([] { return false; });
+  members.start(0);
+  members.start(2);
+  members.write(2, 1);
+  CHECK(members[2].status().snapshots_installed == 1);
+}
+
 TEST_CASE("a decision whose member is lost is superseded") {
   Stamping members("abc");
   members[0].pause_copies(members.scheduler.now() + 1min);
