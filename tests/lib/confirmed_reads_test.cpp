@@ -256,9 +256,11 @@ void read_beside_late_votes(std::string_view own_stamp) {
   REQUIRE(eventually([&] { return cluster.in_pause.arrived == 2 && stamp_in(db.read().value()) == "paused"; }));
   const std::uint64_t barriers = db.metrics().linearizable_reads;
   std::map<std::string, std::future<std::string>> answers;
-  for (const auto& [name, read] : reads_of(cluster.tested(), client))
+  // One after the other, because Redis reads that arrive together share a barrier.
+  for (const auto& [name, read] : reads_of(cluster.tested(), client)) {
     answers[name] = std::async(std::launch::async, read);
-  REQUIRE(eventually([&] { return db.metrics().linearizable_reads >= barriers + answers.size(); }));
+    REQUIRE(eventually([&] { return db.metrics().linearizable_reads >= barriers + answers.size(); }));
+  }
   const Followers early(cluster.tested(), client);
   std::this_thread::sleep_for(100ms);  // they should wait for a view of `pause`, but a later one must be right too
 

@@ -25,7 +25,8 @@ REF = '123e4567-e89b-12d3-a456-426614174000'
 SAMPLE = {'name': b'\xff', 'note': None, 'flag': True, 'tiny': -128, 'big': -2**63, 'huge': 2**64 - 1, 'weight': 0.1,
           'level': 0.0, 'price': decimal.Decimal('-12.50'), 'state': 'paid', 'due': '2026-02-01',
           'seen': '2026-02-01T10:00:00.000001Z', 'delay': '-PT1M', 'tags': [None, 'ü', '7'], 'states': [2, 0],
-          'image': [0, 255], 'visits': {'b': '2026-01-02T00:00:00Z', 'a': '2026-01-01T00:00:00Z'}, 'votes': [[10, True], [9, False], [10, False]],
+          'image': [0, 255], 'visits': {'b': '2026-01-02T00:00:00Z', 'a': '2026-01-01T00:00:00Z'},
+          'votes': [[10, True], [9, False], [10, False]],
           'origin': [0, REF], 'line': ['1.00', '2026-02-01', [['2.00', '2026-02-02', []]]]}
 
 
