@@ -54,7 +54,7 @@ TableNames retyped_tables(const ReadTxn& txn, const detail::Declarations& progra
   TableNames names;
   const StoredSchema* const schema = stored_schema_of(txn);
   for (const auto& [name, table] : program.tables) {
-    if (schema != nullptr && needs_retyping(*table, *schema) && txn.table(name).size() == 0) names.insert(name);
+    if (schema != nullptr && needs_retyping(*table, *schema) && txn.table(name).empty()) names.insert(name);
   }
   return names;
 }

@@ -172,7 +172,7 @@ Misreading misread_rows(const ReadTxn& txn, const detail::Declarations& program,
   if (!schema) return std::nullopt;
   for (const auto& [name, table] : program.tables) {
     const KnownTable* const known = schema->find(name);
-    if (known == nullptr || (needs_retyping(*table, *schema) && txn.table(name).size() == 0)) continue;
+    if (known == nullptr || (needs_retyping(*table, *schema) && txn.table(name).empty())) continue;
     const TableChange change = change_of(*table, known->stored, schema->notes());
     if (change.conflict) return change.conflict;
     for (const std::string& rename : change.renames) warnings.push_back(rename_warning(rename));
