@@ -70,6 +70,14 @@ class Case(unittest.TestCase):
         self.members.append(self.enterContext(Member(program, directory, *options, port=port)))
         return self.members[-1]
 
+    def add_upgraded(self, program, *options):
+        """Returns an only member whose database the old release has created, so that it keeps the old format."""
+        member = self.add(old('first'))
+        member.wait()
+        member.options += options
+        restart(member, program)
+        return member
+
     def cluster(self, *releases):
         ports = free_ports(len(releases))
         # A database that the new release has created alone has a format that the old one cannot open.
@@ -321,8 +329,7 @@ class Rules(Case):
 
     def test_the_old_release_uses_an_archive_from_the_first_backup_without_rules(self):
         archive, restored = self.files / 'archive', self.files / 'restored'
-        member = self.add(new('ruled'), '--journal', archive, '--set', 'journal_interval=10ms')
-        member.wait()
+        member = self.add_upgraded(new('ruled'), '--journal', archive, '--set', 'journal_interval=10ms')
         member.run('migrate')
         member.run('consumer', 'create', 'reader', '--table', 'accounts')
         member.run('call', 'fill', ROWS)
@@ -353,8 +360,7 @@ class Rules(Case):
 class SortedRuns(Case):
     def begin_building(self, release):
         """Returns a member whose build of by_name has begun, and advances very slowly."""
-        member = self.add(release('first'))
-        member.wait()
+        member = self.add_upgraded(release('first'))
         member.run('call', 'fill', ROWS)
         member.run('call', 'tick')
         for pace in '200', '1':
