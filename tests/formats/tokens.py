@@ -129,7 +129,9 @@ def check_beside_1_1(old, new, directory):
             member = stack.enter_context(Member(program, directory / name, *options))
             member.wait()
             return member
-        first = start(new, 'first', '--journal', directory / 'archive')
+        first = start(old, 'first', '--journal', directory / 'archive')  # so that the database has a format of 1.1
+        first.close()
+        restart(first, new)
         join = ('--join', first.address)
         members = [first, start(new, 'second', *join), voter := start(old, 'voter', *join),
                    learner := start(old, 'learner', *join, '--learner')]
