@@ -23,6 +23,7 @@
 #include <cstdint>
 #include <exception>
 #include <iosfwd>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -184,6 +185,8 @@ struct CauseSet {
   std::uint64_t bits = 0;
 };
 
+struct Unfiltered;  // see detail/cause.hpp
+
 }  // namespace detail
 
 /// A code for programs and a message for people. The message says what happened, what is still true and what to do
@@ -218,9 +221,11 @@ class Error {
 
  private:
   friend struct detail::CauseSet;
+  friend struct detail::Unfiltered;
   std::error_code code_;
   std::string message_;
   detail::CauseSet causes_;
+  std::shared_ptr<const Error> unfiltered_;
 };
 
 namespace detail {

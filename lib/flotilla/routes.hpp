@@ -281,7 +281,7 @@ class Routes {
   /// Web origins whose pages may call these routes, besides HttpOptions::origins. "*" stands for all.
   std::vector<std::string> origins = {};
   /// Gets each error of these routes with the default response, and returns the response to send. For a visitor or a sign-in, the
-  /// library's errors have no keys or values any more. It must not block. Thread: any.
+  /// library's messages have no keys or values any more. It must not block. Thread: any.
   std::function<Response(const Error& error, const Response& usual)> on_error = {};
   /// Whether Request::body() skips the fields that its type lacks, instead of refusing them.
   bool ignores_unknown_fields = false;

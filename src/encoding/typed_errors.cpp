@@ -5,6 +5,7 @@
 
 #include "encoding/value.hpp"
 #include "flotilla/call_json.hpp"
+#include "flotilla/detail/cause.hpp"
 #include "flotilla/model/errors.hpp"
 
 namespace flotilla::detail {
@@ -43,7 +44,7 @@ std::optional<ErrorParts> parts_of_error(const Error& error) {
 }
 
 std::optional<Bytes> fields_of_error(const Error& error, std::string_view name) {
-  const auto parts = parts_of_error(error);
+  const auto parts = parts_of_error(Unfiltered::of(error));
   if (!parts || parts->name != name) return std::nullopt;
   return typed_argument(parts->json);
 }

@@ -8,6 +8,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -134,5 +135,12 @@ inline Causes cause_of(const Error& error) {
   return Causes(error);
 }
 Causes cause_of(Error&& error) = delete;
+
+/// A typed error that is filtered for an end user keeps the original for model::error_as(), because the member's own program may
+/// need the keys. Only messages are sent or stored, so the original never leaves the process.
+struct Unfiltered {
+  static void keep(Error& filtered, const Error& original) { filtered.unfiltered_ = std::make_shared<Error>(original); }
+  static const Error& of(const Error& error) { return error.unfiltered_ ? *error.unfiltered_ : error; }
+};
 
 }  // namespace flotilla::detail

@@ -79,7 +79,8 @@ template <class E>
   throw detail::Rejected::without_data(Errc::command_failed, model::reject(why).value().message());
 }
 
-/// Returns the fields of an error of this type; nullopt for any other error.
+/// Returns the fields of an error of this type; nullopt for any other error. In the member's process, they are complete even if
+/// the message is filtered for an end user.
 template <class E>
 std::optional<E> error_as(const Error& error) {
   detail::check_error_type<E>();
@@ -90,7 +91,7 @@ std::optional<E> error_as(const Error& error) {
 }
 
 /// Tables throw the following errors as this exception, before they have changed anything. A command need not catch it.
-/// Their keys are written for people, such as `(1, "alice")`. End users get them with empty keys.
+/// Their keys are written for people, such as `(1, "alice")`. End users receive them with empty keys.
 using Rejected = detail::Rejected;
 
 /// at(), update() or value() has found no row.

@@ -116,7 +116,9 @@ Error db::without_details(const Error& error, const LogSink& log) {
   std::string text = fmt::format("{}. The member's log has the details under the id {}",
                                  typed ? std::string_view(typed->sentence) : sentence_for(error.outcome()), id);
   if (typed) text = detail::typed_error(typed->name, typed->fields, text).message();
-  return {error.code(), std::move(text), detail::CauseSet(error) | detail::Cause::withheld};
+  Error filtered(error.code(), std::move(text), detail::CauseSet(error) | detail::Cause::withheld);
+  if (typed) detail::Unfiltered::keep(filtered, error);
+  return filtered;
 }
 
 void db::Utf8Arguments::require(const std::vector<CommandInfo>& commands) {

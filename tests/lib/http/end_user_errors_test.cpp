@@ -345,5 +345,28 @@ TEST_CASE("named tokens and handlers get complete errors") {
   expect_answer(site.brief("POST", "/api/client?kind=duplicate&nick=alice&query=0"), "409", R"({"error":"two rows of)");
 }
 
+TEST_CASE("a program of 1.2 still reads the keys of an error that is filtered for an end user") {
+  const auto owner_in = [](const Error& error) { return model::error_as<model::Duplicate>(error).value().other; };
+  web::Routes routes = routes_of(false);
+  routes.on_error = [owner_in](const Error& error, const web::Response& usual) {
+    return web::Response{usual.status, owner_in(error)};
+  };
+  WebSite site(routes, program());
+  REQUIRE(site.db().migrate());
+  const std::string token = site.sign_in(users, "a@example.com");
+  expect_answer(site.brief("POST", "/commands/join", R"(["alice","m"])", bearer(token)), "200");
+  expect_answer(site.brief("POST", "/api/client?kind=duplicate&nick=alice&query=0"), "409", "a@example.com");
+
+  std::promise<model::Caller> holder;
+  model::authenticate_token(site.db(), token,
+                            [&holder](const Result<model::Caller>& found) { holder.set_value(found.value()); });
+  const Error in_service = site.db().call(botch("duplicate", "alice"), {.caller = holder.get_future().get()}).error();
+  CHECK(has(owner_in(in_service), "a@example.com"));
+  CHECK_FALSE(has(in_service.message(), "a@example.com"));
+
+  Client client = Client::open({.addresses = {site.address()}, .token = token}).value();
+  CHECK(owner_in(client.call(botch("duplicate", "alice")).error()).empty());
+}
+
 }  // namespace
 }  // namespace flotilla::test::end_user_errors
