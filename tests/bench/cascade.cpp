@@ -53,20 +53,15 @@ void time_cascades(tpcc::Flags flags) {
     return comments(txn).size();
   });
   fmt::print("median ms      {:>8} rows {:>8} rows   ratio\n", rows, 10 * rows);
-  for (const std::size_t buffer_bytes : {0U, 64U << 20}) {
-    const Options options{.data_dir = directory.path() / std::to_string(buffer_bytes),
-                          .write_buffer_bytes = buffer_bytes};
-    DB db = DB::open(options, commands).value();
-    must(db.migrate());
-    for (const auto& [shape, replies] : {std::pair("flat", 10 * rows), {"chain", 1}}) {
-      std::vector<double> few, many;
-      for (int round = 0; round < rounds; ++round) {
-        few.push_back(cascade_ms(db, rows, replies));
-        many.push_back(cascade_ms(db, 10 * rows, replies));
-      }
-      fmt::print("{:<6}{:<8} {:>13.1f} {:>13.1f} {:>7.1f}\n", shape, buffer_bytes == 0 ? "" : "buffer", median(few),
-                 median(many), median(many) / median(few));
+  DB db = DB::open({.data_dir = directory.path()}, commands).value();
+  must(db.migrate());
+  for (const auto& [shape, replies] : {std::pair("flat", 10 * rows), {"chain", 1}}) {
+    std::vector<double> few, many;
+    for (int round = 0; round < rounds; ++round) {
+      few.push_back(cascade_ms(db, rows, replies));
+      many.push_back(cascade_ms(db, 10 * rows, replies));
     }
+    fmt::print("{:<14} {:>13.1f} {:>13.1f} {:>7.1f}\n", shape, median(few), median(many), median(many) / median(few));
   }
 }
 

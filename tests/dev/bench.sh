@@ -2,9 +2,9 @@
 # usage: ./dev bench [--quick] [FLAG...]
 #        ./dev bench NAME [ARGUMENT...]
 #
-# Without arguments, it runs the same work on Flotilla, etcd, Redis, dqlite and LMDB, and then all rows of `domain`.
-# This takes about 90 minutes. It installs these databases and starts them on this machine only. With flags, it leaves
-# `domain` out. --quick takes 5 minutes, and `tests/bench/compare.py --help` lists the other flags.
+# Without arguments, it measures all figures of the manual: the same work on Flotilla, etcd, Redis, dqlite and LMDB, and then the
+# benchmarks that the manual names. This takes about 90 minutes. It installs these databases and starts them on this machine only.
+# With flags, it runs only the first part. --quick takes 5 minutes, and `tests/bench/compare.py --help` lists the other flags.
 # docs/performance.md explains the results.
 #
 #   domain        Compare the default options with etcd, Redis, RocksDB and SQLite: remote puts, SET, random puts, TPC-C, request
@@ -16,7 +16,7 @@
 #   cascade       Time cascades that remove 10,000 and 100,000 rows. This takes about half a minute.
 #   verification  Time the first start of a new build with 1 and 10 million rows, and a further start. This takes about
 #                 three minutes and 3 GB of disk. Flags: --rows (of the smaller size), --rounds, --directory.
-#   cliffs        Measure counts in queries and commands, 10,000 live queries, request ids, a queue in the write buffer, and
+#   cliffs        Measure counts in queries and commands, 10,000 live queries, request ids, a queue among puts, and
 #                 large values in a fragmented file. This takes under four minutes. Flags: --rounds, --only, --directory.
 #   sql           Compare SQL statements with SQLite on its own tables. `--memory 600000` measures memory at ten times the rows.
 #   queries       Compare a query of one row with a GET and with an application's route, and measure what 1,000 live queries
@@ -79,9 +79,22 @@ bench_watchers() {
       exec build/release/tests/http/test_watchers
 }
 
+# A benchmark that fails does not keep the others from running.
+bench_manual() {
+  local words status=0
+  for words in '--rounds 3' 'domain --rows all' 'tpcc --rounds 5 --milliseconds 1000' \
+    'tpcc --compare references --rounds 5 --milliseconds 1000' cascade verification transactions cliffs sql 'sql --memory 600000' \
+    'queries --rounds 5' browser import typed_files journal; do
+    say "== bench $words"
+    # shellcheck disable=SC2086  # several words
+    ./dev bench $words || status=1
+  done
+  return $status
+}
+
 install_missing "${library_packages[@]}"
 case ${1:-} in
-  '') build_peers && "${compare[@]}" && bench_domain --rows all ;;
+  '') bench_manual ;;
   -*) build_peers && exec "${compare[@]}" "$@" ;;
   browser | domain | watchers) "bench_$1" "${@:2}" ;;
   footprint) build release packaging/libflotilla-c.so.1 && exec tests/install/footprint.py build/release ;;

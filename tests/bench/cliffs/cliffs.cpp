@@ -23,8 +23,6 @@ namespace {
 
 using Call = Subject::Call;
 
-constexpr std::size_t buffer_bytes = 64U << 20;
-
 struct Settings {
   int rounds;
   std::string directory;
@@ -116,8 +114,7 @@ void request_ids(const Settings& settings, Figures& figures) {
   };
   std::array all{Contender{"puts to 1,000 rows, 256 in flight", none, Subject(settings.directory)},
                  Contender{"with ids that begin with the time", timed, Subject(settings.directory)},
-                 Contender{"with random ids", random, Subject(settings.directory)},
-                 Contender{"with random ids and a write buffer", random, Subject(settings.directory, buffer_bytes)}};
+                 Contender{"with random ids", random, Subject(settings.directory)}};
   const auto measure = [&](const std::string& which, Number count) {
     for (Contender& one : all)
       figures.measure(which + one.name, &one == all.data() ? "" : which + all[0].name, count,
@@ -132,11 +129,11 @@ void queue(const Settings& settings, Figures& figures) {
   constexpr Number calls = 200'000;
   const Subject::Choice put = puts_among(rows);
   const Subject::Choice mix = [&](Number number) { return number % 20 == 0 ? Call{"job", 100} : put(number); };
-  Subject plain(settings.directory, buffer_bytes);
-  Subject mixed(settings.directory, buffer_bytes);
+  Subject plain(settings.directory);
+  Subject mixed(settings.directory);
   mixed.call({"job", 100});
   for (Subject* const one : {&plain, &mixed}) one->fill("fill", rows);
-  const std::string base = "buffered puts to a million rows, 256 in flight";
+  const std::string base = "puts to a million rows, 256 in flight";
   for (int round = 0; round < settings.rounds; ++round) {
     figures.measure(base, "", calls, [&] { return plain.run(256, calls, put); });
     figures.measure("one in twenty uses a queue", base, calls, [&] { return mixed.run(256, calls, mix); });

@@ -76,10 +76,7 @@ class Subject {
   /// Gets a number that no earlier call had.
   using Choice = std::function<Call(Number)>;
 
-  explicit Subject(const std::string& parent, std::size_t buffer_bytes = 0)
-      : directory_(parent), db_(open(buffer_bytes)) {
-    must(db_.migrate());
-  }
+  explicit Subject(const std::string& parent) : directory_(parent), db_(open()) { must(db_.migrate()); }
 
   DB& db() { return db_; }
   void call(const Call& one) {
@@ -108,10 +105,9 @@ class Subject {
   }
 
  private:
-  DB open(std::size_t buffer_bytes) const {
+  DB open() const {
     Options options;
     options.data_dir = directory_.path();
-    options.write_buffer_bytes = buffer_bytes;
     options.command_timeout = std::chrono::minutes(2);
     return DB::open(options, program()).value();
   }

@@ -1,4 +1,4 @@
-// Runs the workload of examples/tpcc on SQLite, and on one member with hand-made or with declared indexes, the latter also with a write buffer.
+// Runs the workload of examples/tpcc on SQLite, and on one member with hand-made or with declared indexes.
 // With `--compare references`, it measures what the foreign keys of TPC-C cost instead.
 // docs/performance.md has the method.
 //
@@ -44,26 +44,19 @@ struct Contest {
 };
 
 Contest contest_of(std::string_view compared, const std::filesystem::path& in, const Scale& scale) {
-  constexpr std::size_t buffer_bytes = 64U << 20;
   if (compared == "indexes") {
-    return {{"SQLite", "hand-made", "declared", "declared, buffer"},
+    return {{"SQLite", "hand-made", "declared"},
             {on_sqlite(in / "sqlite", scale), on_hand_made_indexes(in / "hand-made", scale),
-             on_declared_indexes(in / "declared", scale, 0), on_declared_indexes(in / "buffer", scale, buffer_bytes)},
+             on_declared_indexes(in / "declared", scale)},
             {{"rate, declared / SQLite", 2, 0},
-             {"rate, buffer / SQLite", 3, 0},
              {"rate, declared / hand-made (>= 0.95)", 2, 1},
              {"processor, declared / hand-made", 2, 1, &Figures::processor_us}}};
   }
   if (compared != "references") throw std::invalid_argument("--compare takes indexes or references");
-  return {{"SQLite, foreign keys", "none", "references", "none, buffer", "references, buffer"},
-          {on_sqlite(in / "sqlite", scale, true), on_declared_indexes(in / "none", scale, 0),
-           on_declared_references(in / "references", scale, 0),
-           on_declared_indexes(in / "none-buffer", scale, buffer_bytes),
-           on_declared_references(in / "references-buffer", scale, buffer_bytes)},
-          {{"rate, references / none (>= 0.85)", 2, 1},
-           {"  with buffers", 4, 3},
-           {"rate, references / SQLite", 2, 0},
-           {"  with a buffer", 4, 0}}};
+  return {{"SQLite, foreign keys", "none", "references"},
+          {on_sqlite(in / "sqlite", scale, true), on_declared_indexes(in / "none", scale),
+           on_declared_references(in / "references", scale)},
+          {{"rate, references / none (>= 0.85)", 2, 1}, {"rate, references / SQLite", 2, 0}}};
 }
 
 struct Usage {

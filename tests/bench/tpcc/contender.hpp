@@ -24,8 +24,7 @@ std::unique_ptr<Contender> on_sqlite(const std::filesystem::path& file, const Sc
 std::unique_ptr<Contender> on_hand_made_indexes(const std::filesystem::path& directory, const Scale& scale);
 /// Without `write_buffer_bytes`, the member has its default.
 std::unique_ptr<Contender> on_declared_indexes(const std::filesystem::path& directory, const Scale& scale,
-                                               std::optional<std::size_t> write_buffer_bytes);
-std::unique_ptr<Contender> on_declared_references(const std::filesystem::path& directory, const Scale& scale,
-                                                  std::optional<std::size_t> write_buffer_bytes);
+                                               std::optional<std::size_t> write_buffer_bytes = {});
+std::unique_ptr<Contender> on_declared_references(const std::filesystem::path& directory, const Scale& scale);
 
 }  // namespace tpcc

@@ -21,7 +21,7 @@ flotilla::Options options_for(const std::filesystem::path& directory, std::optio
 class OnFlotilla final : public Contender {
  public:
   OnFlotilla(const std::filesystem::path& directory, const Scale& scale, Program program,
-             std::optional<std::size_t> write_buffer_bytes)
+             std::optional<std::size_t> write_buffer_bytes = {})
       : program_(std::move(program)),
         db_(flotilla::DB::open(options_for(directory, write_buffer_bytes), program_.commands).value()) {
     flotilla::bench::must(db_.migrate());
@@ -47,7 +47,7 @@ class OnFlotilla final : public Contender {
 }  // namespace
 
 std::unique_ptr<Contender> on_hand_made_indexes(const std::filesystem::path& directory, const Scale& scale) {
-  return std::make_unique<OnFlotilla>(directory, scale, program_without_tables<hand_made::Schema>(), 0);
+  return std::make_unique<OnFlotilla>(directory, scale, program_without_tables<hand_made::Schema>());
 }
 
 std::unique_ptr<Contender> on_declared_indexes(const std::filesystem::path& directory, const Scale& scale,
@@ -55,9 +55,8 @@ std::unique_ptr<Contender> on_declared_indexes(const std::filesystem::path& dire
   return std::make_unique<OnFlotilla>(directory, scale, program_of<unreferenced::Schema>(), write_buffer_bytes);
 }
 
-std::unique_ptr<Contender> on_declared_references(const std::filesystem::path& directory, const Scale& scale,
-                                                  std::optional<std::size_t> write_buffer_bytes) {
-  return std::make_unique<OnFlotilla>(directory, scale, program_of<month_one::Schema>(), write_buffer_bytes);
+std::unique_ptr<Contender> on_declared_references(const std::filesystem::path& directory, const Scale& scale) {
+  return std::make_unique<OnFlotilla>(directory, scale, program_of<month_one::Schema>());
 }
 
 }  // namespace tpcc
