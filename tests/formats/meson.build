@@ -6,6 +6,8 @@ test('formats_tokens', find_program('tokens.py'), args: flotilla_program, env: {
      suite: 'system', timeout: 120)
 test('formats_history', find_program('history.py'), args: flotilla_program, env: {'PYTHONDONTWRITEBYTECODE': '1'},
      suite: 'system', timeout: 120)
+test('formats_transactions', find_program('transactions.py'), args: [flotilla_program, chaos_clock],
+     env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'system', timeout: 120)
 # This build plays both parts here, so that `./dev upgrade` still works when a release needs it.
 test('formats_upgrade', find_program('upgrade.py'), args: [flotilla_program, flotilla_program], suite: 'system', timeout: 300)
 # `./dev upgrade` also compiles this against release 1.1, for schema_upgrade.py.

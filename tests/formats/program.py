@@ -58,11 +58,12 @@ class Program:
 class Member:
     """`flotilla serve` with all services. At the end of a `with` block, it is killed."""
 
-    def __init__(self, program, directory, *options, port=None):
+    def __init__(self, program, directory, *options, host='127.0.0.1', port=None):
         self.directory = directory
         self.options = options
         self.port = port or free_ports(1)[0]
-        self.address = f'127.0.0.1:{self.port}'
+        self.host = host
+        self.address = f'{host}:{self.port}'
         self.log = directory.with_name(directory.name + '.log')
         self.start(program)
 
@@ -110,7 +111,7 @@ class Member:
 
     def http(self, method, path, body='', *headers):
         """Returns the status, the body and the ETag. A header is "NAME:VALUE"."""
-        with contextlib.closing(http.client.HTTPConnection('127.0.0.1', self.port, timeout=PATIENCE)) as connection:
+        with contextlib.closing(http.client.HTTPConnection(self.host, self.port, timeout=PATIENCE)) as connection:
             connection.request(method, path, body or None, dict(header.split(':', 1) for header in headers))
             response = connection.getresponse()
             return response.status, response.read().decode('latin-1'), response.getheader('ETag')

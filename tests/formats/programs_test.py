@@ -31,6 +31,7 @@ def package(what):
 
 
 class Programs(unittest.TestCase):
+    has_benchmarks = True
     objects = {}  # for each compiler command: the files of the examples that it has read, and the object file
 
     def setUp(self):
@@ -49,6 +50,7 @@ class Programs(unittest.TestCase):
     def unpack(self, version):
         self.run_program(sys.executable, '-m', 'tarfile', '-e', HERE / f'examples/{version}.tar.xz', '.')
         (self.work / 'records.txt').write_text(RECORDS)
+        self.has_benchmarks = (self.work / 'examples/bench').exists()  # until 1.2
 
     def compile_once(self, stem, *flags):
         """Reuses the object file of another release if the source and its headers are the same."""
@@ -68,6 +70,8 @@ class Programs(unittest.TestCase):
         """`programs` has the sources of each program in examples/, without their suffix."""
         ours = [flag.replace(f'-I{ROOT}/', '-Iflotilla/') for flag in package('--cflags')]
         libraries = package('--libs')
+        if not self.has_benchmarks:
+            programs = {name: sources for name, sources in programs.items() if not sources[0].startswith('bench/')}
 
         def compile_source(source):
             self.compile_once(f'examples/{source}', '-std=c++20', *WARNINGS, *flags, *ours, *INCLUDES)
@@ -89,6 +93,8 @@ class Programs(unittest.TestCase):
 
     def check_catalog_and_worker(self):
         self.assertEqual(self.run_program('examples/demo', 'records.txt').splitlines()[-1], 'demo: ok')
+        if not self.has_benchmarks:
+            return
         self.run_program('examples/records', 'records.txt', 'records.bin')
         answers = self.run_program('examples/worker', '--data', 'worker.data',
                                    given='load records.bin 8\nfill 1000 10 4\nrun cas 4 50 10 1000 1\nquit\n')
@@ -135,13 +141,20 @@ class Programs(unittest.TestCase):
         self.unpack('1.1.0')
         self.check_examples_since_1_1({})
 
-    def test_examples_of_1_2_0(self):
-        self.unpack('1.2.0')
+    def check_examples_since_1_2(self):
         (self.work / 'lib').symlink_to(ROOT / 'lib')  # the auction links to the TypeScript client
         benchmarks = 'cascade cliffs/cliffs domain/on_ledger typed_files'.split()
         self.check_examples_since_1_1({'ledger_demo': ['ledger/main'], 'conduit/conduit': ['conduit/main'],
                                        **{f'bench/{name}': [f'bench/{name}'] for name in benchmarks}})
         self.run_program(sys.executable, ROOT / 'tests/examples/conduit_test.py', 'examples/conduit/conduit')
+
+    def test_examples_of_1_2_0(self):
+        self.unpack('1.2.0')
+        self.check_examples_since_1_2()
+
+    def test_examples_of_1_3_0(self):
+        self.unpack('1.3.0')
+        self.check_examples_since_1_2()
 
     def test_one_example_of_each_release(self):
         """CI runs only this case. It expects the lines that the release's own pages show."""
