@@ -62,7 +62,6 @@ class Member:
         self.directory = directory
         self.options = options
         self.port = port or free_ports(1)[0]
-        self.host = host
         self.address = f'{host}:{self.port}'
         self.log = directory.with_name(directory.name + '.log')
         self.start(program)
@@ -111,7 +110,7 @@ class Member:
 
     def http(self, method, path, body='', *headers):
         """Returns the status, the body and the ETag. A header is "NAME:VALUE"."""
-        with contextlib.closing(http.client.HTTPConnection(self.host, self.port, timeout=PATIENCE)) as connection:
+        with contextlib.closing(http.client.HTTPConnection(self.address, timeout=PATIENCE)) as connection:
             connection.request(method, path, body or None, dict(header.split(':', 1) for header in headers))
             response = connection.getresponse()
             return response.status, response.read().decode('latin-1'), response.getheader('ETag')
