@@ -183,6 +183,7 @@ ChangeAnswer Leadership::carry_out(const Change& change) {
   if (change.is_decision()) return parts_.arbiter.carry_out(change);
   using enum Change::Kind;
   const bool may_remove = change.kind == remove || change.kind == replace || change.kind == configure;
+  const bool is_target_chosen = parts_.tally.has_open_choice() && parts_.tally.is_chosen(change.to);
   const ChangeAnswer answer = member::carry_out(change, {.core = parts_.driver.core(),
                                                          .store = parts_.store,
                                                          .applied_index = parts_.store.applied_index(),
@@ -190,6 +191,7 @@ ChangeAnswer Leadership::carry_out(const Change& change) {
                                                          .time = parts_.timekeeper.log_time(),
                                                          .patience_ticks = election_ticks(options_),
                                                          .agreement = &parts_.agreement,
+                                                         .is_target_chosen = is_target_chosen,
                                                          .asked_ticks = asked_ticks_.value_or(0),
                                                          .asked_index = asked_index_,
                                                          .transfers = &transfers_,

@@ -280,7 +280,7 @@ ChangeAnswer transfer_leadership(const Change& change, const LeaderView& view) {
     if (!line.voter || line.id == core.id() || (change.to && line.id != change.to)) continue;
     others = true;
     if (!heard_of(core, line, view.patience_ticks) || is_still_behind(view, line.id)) continue;
-    if (view.agreement != nullptr && view.agreement->differs(line.id)) continue;
+    if (view.agreement != nullptr && view.agreement->differs(line.id) && !view.is_target_chosen) continue;
     if (!best || rank(line.id) > rank(best)) best = line.id;
   }
   if (!others) return refused(change.to ? name_of(change.to) + " is not a voter" : "there is no other voter");

@@ -36,6 +36,7 @@ struct LeaderView {
   std::uint64_t time = 0;                ///< for new entries, see LogClock
   unsigned patience_ticks = 10;          ///< a voter that is silent for longer does not get the leadership
   const Agreement* agreement = nullptr;  ///< a voter whose data is wrong does not get it either
+  bool is_target_chosen = false;  ///< an open decision has chosen the data of Change::to, even against a majority
   /// For how long this leader has been asked to remove a voter. Only answers from this time show who is still there.
   unsigned asked_ticks = ~0u;
   Index asked_index = {};  ///< the last entry at the beginning of that time

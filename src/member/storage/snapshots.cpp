@@ -114,7 +114,9 @@ void Snapshots::heal(NodeId receiver, Index at_least) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   const raft::Core& core = parts_.driver.core();
   const std::optional<MemberInfo> member = find(receiver);
-  const bool able = core.role() == Role::leader && !fenced_ && parts_.store.applied_index() >= at_least;
+  // Without confirmed answers, the receiver cannot tell that the data of this member has been overruled.
+  const bool able = core.role() == Role::leader && !fenced_ && !parts_.tally.overruled_at() &&
+                    parts_.store.applied_index() >= at_least;
   if (!able || !sender_ || !member) return;
   healing_[receiver] = context_.platform.loop.now();
   if (!sender_->sends_to(receiver)) sender_->send(*member, core.term(), at_least);

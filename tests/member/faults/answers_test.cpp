@@ -19,10 +19,10 @@ struct Stamping : Supervised {
   using Answer = std::shared_ptr<std::optional<Result<Bytes>>>;
 
   /// The first letter is that of the leader.
-  explicit Stamping(std::string of_members, bool last_confirms = true)
+  explicit Stamping(std::string of_members, bool last_confirms = true, bool others_confirm = true)
       : Supervised(1, of_members.size()), letters(std::move(of_members)) {
-    all.back()->options().confirm_answers = last_confirms;
     for (std::size_t i = 0; i < all.size(); ++i) {
+      all[i]->options().confirm_answers = i + 1 == all.size() ? last_confirms : others_confirm;
       all[i]->set_more_commands([this, i] {
         Commands more;
         more.add("quote", [this, i](WriteTxn&, const Args&) -> Result<Bytes> { return letters.substr(i, 1); });
@@ -190,6 +190,44 @@ TEST_CASE("the leader decides nothing that a member may have answered early") {
   CHECK(members[0].status().unconfirmed);
   CHECK(members.ask(0, services::Change::decide(members[2].id())));
   members.check_settled_on("c");
+}
+
+TEST_CASE("a leader that an operator has overruled passes its data to nobody") {
+  Stamping members("abc", false, false);
+  CHECK(members.call(1, "stamp") == "b");
+  members.scheduler.run_for(5s);
+  const auto installed = members[2].status().snapshots_installed;
+  // Until the chosen member hears of the decision, the leader cannot hand over to it.
+  members.network.partition(members[0].host(), members[1].host());
+  CHECK(members.ask(0, services::Change::decide(members[1].id())));
+  members.scheduler.run_for(3s);
+  CHECK(members[2].status().snapshots_installed == installed);
+  members.network.heal_all();
+  members.check_settled_on("b");
+}
+
+TEST_CASE("a slow voter computes the data of the leader after an operator has overruled that") {
+  for (const bool confirms : {false, true}) {
+    for (const bool has_heard : {false, true}) {
+      CAPTURE(confirms);
+      CAPTURE(has_heard);
+      Stamping members("aba", confirms, confirms);
+      members[2].pause_apply(members.scheduler.now() + 5s);
+      members.begin(0, "stamp");
+      members.scheduler.run_for(4s);
+      const auto cut = [&] { members.network.partition(members[0].host(), members[1].host()); };
+      if (!has_heard) cut();
+      CHECK(members.ask(0, services::Change::decide(members[1].id())));
+      if (has_heard) REQUIRE(members.until([&] { return !members[1].status().decision.empty(); }));
+      cut();
+      members.scheduler.run_for(5s);
+      members.network.heal_all();
+      members.scheduler.run_for(5s);
+      // A member that has not heard of its choice gives up its data to the majority, so the operator must decide again.
+      if (!has_heard) CHECK(members.ask(0, services::Change::decide(members[0].id())));
+      members.check_settled_on(has_heard ? "b" : "a");
+    }
+  }
 }
 
 TEST_CASE("no voter leaves while the voters differ about an entry") {
