@@ -160,6 +160,7 @@ bool take_back_unrefused_edits(World& world) {
   bool has_any = false;
   for (const auto& part : world.features()) {
     Rollout& rollout = part->rollout;
+    if (rollout.target == rollout.base) continue;
     if (!part->is_empty_table() || rollout.may_have_steps || part->versions[rollout.target].verdict != Verdict::wrong)
       continue;
     world.say(fmt::format("the author takes back the edit of the empty table {}", part->name));

@@ -8,13 +8,19 @@ history=tests/release/extended.txt
 
 # The stages of a release, in order, with their budgets in minutes on two cores with empty caches. The stage `tests` has
 # the optimised build, which the others share; only `tsan` and `fuzz` need their own.
-budgets=(records=1 tests=53 upgrade=8 tsan=20 seeds=3 lifecycle=3 crash=3 chaos=6 fuzz=14)
+budgets=(records=1 tests=53 upgrade=8 tsan=20 seeds=3 lifecycle=6 crash=3 chaos=6 fuzz=14)
 stages=("${budgets[@]%=*}")
 ports=(port-debian12 port-debian13 port-newest port-libcxx port-musl port-aarch64)
 extended=(asan install containers redis-clients upgrades limits sources soak mutants "${ports[@]}")
 
 # A failure can be repeated after its fix, and each version still tries other seeds.
 seed=$(sed -n "s/^  version: '\(.*\)',/\1/p" meson.build | cksum | cut -c 1-8)
+
+# play_stories COUNT: the program has one thread, and is twice as fast if its files are in memory. COUNT is a multiple of 500.
+play_stories() (
+  [ ! -w /dev/shm ] || export TMPDIR=/dev/shm
+  seq "$seed" 500 $((seed + $1 - 1)) | xargs -n 1 -P "${JOBS:-$(nproc)}" build/release/tests/lifecycle/lifecycle --seeds 500 --from
+)
 
 # run STAGE
 run() {
@@ -27,9 +33,7 @@ run() {
     upgrade) ./dev upgrade "${releases[-1]}" ;;
     tsan) ./dev test --preset tsan threads ;;
     seeds) ./dev sim --seeds "${2:-100}" --from "$seed" --threads "${JOBS:-$(nproc)}" ;;
-    lifecycle)
-      ./dev test --preset release --build lifecycle && build/release/tests/lifecycle/lifecycle --seeds "${2:-1000}" --from "$seed"
-      ;;
+    lifecycle) ./dev test --preset release --build lifecycle && play_stories "${2:-1000}" ;;
     crash) ./dev crash --images "${2:-2000}" --seed "$seed" ;;
     chaos) ./dev chaos --minutes "${2:-5}" --seed "$seed" ;;
     fuzz) ./dev fuzz "${2:-30s}" --seed "$seed" ;;
