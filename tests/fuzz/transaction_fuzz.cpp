@@ -49,7 +49,8 @@ std::string serve(testing::Scratch& db, Request::Kind kind, const std::string& b
 
 const std::string sample_commit =
     R"({"writes":[{"table":"samples","key":["a","123e4567-e89b-12d3-a456-426614174000"],"value":["n",null,true,1,2,3,)"
-    R"(0.5,-0,"1.50","paid","2026-02-01",null,"PT1M",["t"],[1],[7],{"v":1},[[1,true]],[1,[2,"x"]],["1.00",20260201,[]]]}]})";
+    R"(0.5,-0,"1.50","paid","2026-02-01",null,"PT1M",["t"],[1],[7],{"v":"2026-02-01T10:00Z"},)"
+    R"([[1,true]],[1,[2,"x"]],["1.00","2026-02-01",[]]]}]})";
 const std::vector<std::string> seed_commits{
     R"({"writes":[{"table":"accounts","key":"a","value":{"cents":5}},{"table":"postings","key":1,"value":["a"]}]})",
     R"({"writes":[{"table":"bookings","key":1,"value":{"room":7,"price":70}}],"label":"book","result":{"a":[1]}})",
