@@ -6,6 +6,7 @@
 #include <exception>
 #include <filesystem>
 #include <limits>
+#include <new>
 #include <span>
 #include <utility>
 #include <vector>
@@ -69,7 +70,10 @@ void Compaction::on(Executor& executor, const std::shared_ptr<Run>& run, Work wo
     auto result = [&]() -> Result<void> {
       try {
         return work();
-      } catch (const std::exception& thrown) {  // out of memory, or a broken invariant
+      } catch (const std::bad_alloc&) {
+        if (!run->fault) return fail(Errc::disk_full, "there is too little memory for the copy");
+        return fail(Errc::stopped, "out of memory");
+      } catch (const std::exception& thrown) {  // a broken invariant
         run->fault = true;
         return fail(Errc::stopped, thrown.what());
       }
@@ -244,6 +248,7 @@ void Compaction::change_over(const std::shared_ptr<Run>& run) {
                       "a command had a different effect when it ran again for the copy, so it depends on more "
                       "than its arguments and its transaction");
         }
+        run->fault = true;  // until here, running out of memory has affected only the copy
         const auto adopted = store.adopt(*run->copy, [&] { return directory.publish(*run->staged); });
         run->fault = !adopted && adopted.error() != Errc::disk_full;
         if (!adopted) return adopted;
@@ -328,8 +333,10 @@ bool IdleCompaction::due(Space::Shortage shortage) {
   if (loop_.now() < next_look_) return false;
   next_look_ = loop_.now() + look_interval;
   const Index applied = store_.applied_index();
-  const bool quiet = applied - std::exchange(last_seen_, applied) <= quiet_entries;
   const std::uint64_t file = store_.file_bytes();
+  // One large command makes the file grow long before its pages count as contents, and the copy would run it again.
+  const bool grows = file > std::exchange(last_file_bytes_, file) + file_bytes_min;
+  const bool quiet = applied - std::exchange(last_seen_, applied) <= quiet_entries && !grows;
   // The next copy gets a whole map, because that fitted beside this one before.
   if (const std::uint64_t map = store_.map_bytes(); map < options_.map_size && file > map / 2) {
     next_look_ = loop_.now() + short_pause;

@@ -106,6 +106,7 @@ class IdleCompaction {
   const Options& options_;
   Duration next_look_{};
   Index last_seen_;  ///< applied index at the last look
+  std::uint64_t last_file_bytes_ = store_.file_bytes();
   Index stuck_after_;
   Duration stuck_at_{};  ///< when the wait for room after that entry counts as lasting
 };

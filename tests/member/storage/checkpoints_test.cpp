@@ -338,6 +338,21 @@ TEST_CASE("an idle member compacts a database file that is nearly all free, but 
   CHECK_FALSE(due_within(5min));
 }
 
+TEST_CASE("a member whose file has just grown is not idle, even if it has applied few entries") {
+  test::TempDir dir;
+  testing::SimScheduler scheduler;
+  testing::SimLoop loop{scheduler};
+  const auto store = test::open_store(dir / "state");
+  const Options usual;
+  member::IdleCompaction compaction(loop, *store, usual);
+  for (const raft::Entry& entry : {test::command_entry(1, "put", {"large", std::string(40U << 20U, 'x')}),
+                                   test::command_entry(2, "remove", {"large"})})
+    REQUIRE(store->apply({&entry, 1}));
+  CHECK_FALSE(compaction.due({}));
+  scheduler.run_for(11s);
+  CHECK(compaction.due({}));
+}
+
 TEST_CASE("a member whose map is smaller than map_size compacts before the database outgrows it") {
   test::TempDir dir;
   testing::SimScheduler scheduler;

@@ -279,8 +279,13 @@ struct Rig {
                                  .directory = directory},
                                 compaction_options,
                                 {.sync_log = [this](auto then) { log_writer.sync(std::move(then)); },
-                                 .failed = [](const Error& error) { FAIL(error.message()); }}};
+                                 .failed = [](const Error& error) { FAIL(error.message()); },
+                                 .reserve = [this]() -> Result<std::uint64_t> {
+                                   if (is_out_of_memory) throw std::bad_alloc();
+                                   return 0;
+                                 }}};
   std::optional<Result<void>> done;
+  bool is_out_of_memory = false;
 };
 
 }  // namespace
@@ -353,6 +358,14 @@ TEST_CASE("a copy in which a command had a different effect is not used, so a co
   CHECK(rig.done->error() == Errc::diverged);
   CHECK(calls == 2);
   CHECK(rig.store->read()->table("t").get("calls") == "1");
+}
+
+TEST_CASE("a compaction that runs out of memory fails, but does not stop the member") {
+  Rig rig;
+  rig.is_out_of_memory = true;
+  REQUIRE(rig.step(1000));
+  CHECK(rig.done->error() == Errc::disk_full);
+  CHECK(rig.databases().size() == 1);
 }
 
 TEST_CASE("a compaction does not hide damage that is found while it runs") {
