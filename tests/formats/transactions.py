@@ -23,9 +23,10 @@ PORT = 17813
 TABLES = {
     'accounts': {
         'key': 'text',
-        'row': {'email': 'text', 'balance': 'decimal(2)', 'state': 'enum(open, closed)', 'opened': 'date', 'seen': 'time',
-                'grace': 'duration', 'photo': 'optional(blob)', 'tags': 'set(text)', 'limits': 'map(text, u64)',
-                'scores': 'list(f64)', 'flags': 'tuple(bool, i8)', 'home': {'city': 'text', 'zip': 'u32'}},
+        'row': {'email': 'text', 'balance': 'decimal(2)', 'state': 'enum(open, closed)', 'opened': 'date',
+                'seen': 'time', 'grace': 'duration', 'photo': 'optional(blob)', 'tags': 'set(text)',
+                'limits': 'map(text, u64)', 'scores': 'list(f64)', 'flags': 'tuple(bool, i8)',
+                'home': {'city': 'text', 'zip': 'u32'}},
         'parts': {'by_email': {'unique': ['email'], 'ignore_case': True}, 'by_tag': {'index': ['tags']}},
     },
     'postings': {
@@ -45,7 +46,8 @@ def account(name, **changes):
 
 
 def posting(number, name, cents):
-    return {'table': 'postings', 'key': f'00000000-0000-4000-8000-{number:012}', 'value': {'account': name, 'cents': cents}}
+    key = f'00000000-0000-4000-8000-{number:012}'
+    return {'table': 'postings', 'key': key, 'value': {'account': name, 'cents': cents}}
 
 
 def post(member, path, body, *headers):
@@ -136,8 +138,10 @@ class Golden(unittest.TestCase):
                              (status, answer.get('result'), answer.get('name')), request)
         self.assertEqual(rows_of(member), self.expected['rows'])
         member.run('backup', self.files / 'now')
-        self.assertTrue(contents.of_file(self.files / 'now')['tables'] == contents.of_file(self.files / 'backup')['tables'])
-        self.assertEqual(commit(member, 'new', {'writes': [account('erin', email='Carol@example.com')]})[1]['name'], 'duplicate')
+        now, recorded = (contents.of_file(self.files / name)['tables'] for name in ('now', 'backup'))
+        self.assertTrue(now == recorded)
+        _, refusal = commit(member, 'new', {'writes': [account('erin', email='Carol@example.com')]})
+        self.assertEqual(refusal['name'], 'duplicate')
 
     def test_killed_members_have_their_rows_and_results(self):
         with cluster(self.program, self.files) as members:
