@@ -70,10 +70,10 @@ TEST_CASE("the threads of a member stay below their limits of allocations per en
     fewest = std::min(fewest, allocations_of_member() - before);
   }
   REQUIRE_FALSE(pending.failed);
-  REQUIRE(fewest > 0);  // or the threads have other names
+  REQUIRE(fewest > 0);  // Renamed threads would not be counted at all.
   const double per_entry = static_cast<double>(fewest) / batch;
   MESSAGE(per_entry << " allocations for each entry");
-  CHECK(per_entry <= 0.43);
+  CHECK(per_entry <= 0.36);
 }
 
 TEST_CASE("a local read allocates nothing") {
