@@ -1,4 +1,4 @@
-// The program `flotilla` with declared tables, for schema_upgrade.py and derived_upgrade.py. It is compiled against each release from 1.1.0 on.
+// The program `flotilla` with declared tables, for the golden files. It compiles with each release from 1.1.0 on.
 // VERSION in the environment chooses among the programs of one application:
 //   first    has small balances, and two indexes
 //   wider    has large balances, and adds an index by city
@@ -13,6 +13,7 @@
 #include <cstdlib>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <type_traits>
 
 #include "flotilla/flotilla.hpp"
@@ -73,6 +74,11 @@ Commands program_with(const Accounts& table, const ByCity& cities = by_city) {
   });
   commands.add(Command<void(int, std::int64_t)>{"set_balance"}, [&table](WriteTxn& txn, int id, std::int64_t balance) {
     table(txn).update(id, [&](Row& row) { row.balance = static_cast<decltype(row.balance)>(balance); });
+  });
+  commands.add(Command<void(int)>{"deposit"}, [&table](WriteTxn& txn, int id) {
+    // A member that is started with HANG stores such entries, but does not vote on them.
+    while (std::getenv("HANG") != nullptr) std::this_thread::sleep_for(std::chrono::seconds(1));
+    table(txn).update(id, [](Row& row) { ++row.balance; });
   });
   commands.add(appoint, [&table](WriteTxn& txn, int id, Rank rank) {
     table(txn).update(id, [&](Row& row) { row.rank = rank; });

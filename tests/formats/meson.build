@@ -16,7 +16,11 @@ accounts = executable('accounts', 'accounts.cpp', link_with: cli_lib, include_di
 if sqlite_dep.found()
   test('formats_tables', find_program('tables.py'), args: accounts, env: {'PYTHONDONTWRITEBYTECODE': '1'},
        suite: 'system', timeout: 120)
+  test('formats_migrations', find_program('migrations.py'), args: [accounts, chaos_clock], env: {'PYTHONDONTWRITEBYTECODE': '1'},
+       suite: 'system', timeout: 300)
 endif
+test('formats_unconfirmed', find_program('unconfirmed.py'), args: accounts, env: {'PYTHONDONTWRITEBYTECODE': '1'},
+     suite: 'system', timeout: 120)
 configure_file(input: 'sets/0.1.0.tar.xz', output: '0.1.0.tar.xz', copy: true)  # for the next test
 test('formats_conversion',
      executable('test_conversion', 'conversion_test.cpp', 'conversion_crash_test.cpp', objects: memory_files,

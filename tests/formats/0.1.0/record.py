@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """Records sets/0.1.0.tar.xz. ../README.md describes it.
 
-usage: record.py SOURCES LIBRARY [FILE]
+usage: record.py SOURCES LIBRARY [FILE | --api-0]
 
-SOURCES is a checkout of commit 4d5f31a, and LIBRARY the libflotilla.a that was built from it.
+SOURCES is a checkout of commit 4d5f31a, and LIBRARY the libflotilla.a that was built from it. With --api-0, they are those of
+release 1.3.0, and this records api_0.tar.xz.
 """
 import contextlib
 import pathlib
@@ -146,10 +147,22 @@ def record_cluster():
             member.close()
 
 
+def record_api_0():
+    """The entries of this program have no mark, but follow the rules of 0.1.0."""
+    member = Member(out / 'api_0')
+    workload(member, 'first')
+    assert member.call('busy') == [0]
+    assert {0, SESSION_FULL} == set(member.call('large', times=8))
+    workload(member, 'second')
+    member.ask('contents', out / 'api_0.txt')
+    assert member['checkpoint'] < 10
+    member.kill()
+
+
 def compile_with_0_1(name):
-    libraries = subprocess.check_output(['pkg-config', '--libs', 'fmt', 'lmdb', 'libxxhash'], text=True).split()
-    subprocess.check_call(['c++', '-std=c++20', '-Wall', '-Werror', f'-I{sources}/include', f'-I{sources}/lib',
-                           HERE / f'{name}.cpp', library, *libraries, '-pthread', '-o', work / name])
+    libraries = subprocess.check_output(['pkg-config', '--libs', 'fmt', 'lmdb', 'libxxhash', 'openssl'], text=True).split()
+    subprocess.check_call(['c++', '-std=c++20', '-Wall', '-Werror', '-DFLOTILLA_API=0', f'-I{sources}/include',
+                           f'-I{sources}/lib', HERE / f'{name}.cpp', library, *libraries, '-pthread', '-o', work / name])
 
 
 def anonymous(entry):
@@ -166,10 +179,13 @@ with tempfile.TemporaryDirectory() as temporary, contextlib.ExitStack() as runni
     out = work / 'set'
     out.mkdir()
     compile_with_0_1('member')
-    compile_with_0_1('program')
-    (out / 'program.txt').write_bytes(subprocess.check_output([work / 'program', work]))
-    record_alone()
-    record_cluster()
-    with tarfile.open(sys.argv[3] if sys.argv[3:] else HERE.parent / 'sets/0.1.0.tar.xz', 'x:xz') as archive:
+    if sys.argv[3:] == ['--api-0']:
+        file = HERE / 'api_0.tar.xz'
+        record_api_0()
+    else:
+        file = sys.argv[3] if sys.argv[3:] else HERE.parent / 'sets/0.1.0.tar.xz'
+        record_alone()
+        record_cluster()
+    with tarfile.open(file, 'x:xz') as archive:
         for path in sorted(out.iterdir()):
             archive.add(path, path.name, filter=anonymous)
