@@ -22,6 +22,16 @@ void refuse_other_files(std::string_view beginning) {
     throw InputError("this is a database of SQLite. `sqlite3 -json` writes what can be imported");
 }
 
+bool has_mark_of_utf16_or_utf32(std::string_view bytes) {
+  using namespace std::string_view_literals;
+  return bytes.starts_with("\xFF\xFE") || bytes.starts_with("\xFE\xFF") || bytes.starts_with("\0\0\xFE\xFF"sv);
+}
+
+void refuse_zero_bytes(std::string_view text) {
+  if (text.find('\0') == std::string_view::npos) return;
+  throw InputError("this has a zero byte, so it is no text, or else it needs --encoding utf-16le or utf-16be");
+}
+
 bool looks_like_json(std::string_view text) {
   text = trimmed(text);
   if (text.starts_with('[')) return trimmed(text.substr(1)).find_first_of("{[]") == 0;
@@ -33,17 +43,29 @@ bool looks_like_json(std::string_view text) {
 void TextInput::begin(const std::string& encoding) {
   more();
   refuse_other_files(text_);
-  encoding_ = evident_encoding(text_);
-  if (encoding_.empty()) encoding_ = encoding;
-  if (!encoding_.empty() && encoding_ != "UTF-8") {
-    recoder_ = value_or_throw(Recoder::from(encoding_));
+  // iconv removes some marks, so they must be noticed before it runs.
+  const bool has_wide_mark = has_mark_of_utf16_or_utf32(text_);
+  if (encoding.empty() && has_wide_mark)
+    throw InputError(
+        "this is not UTF-8, but begins as UTF-16 and UTF-32 do. Add --encoding utf-16 or --encoding utf-32");
+  if (!encoding.empty()) {
+    encoding_ = encoding;
+    recoder_ = value_or_throw(Recoder::from(encoding));
     const std::string bytes = std::exchange(text_, {});
     has_invalid_bytes_ = !recoder_->append(bytes, text_);
     if (has_ended_ && !has_invalid_bytes_)
       has_invalid_bytes_ = !recoder_->append({}, text_) || recoder_->is_within_character();
+    // Most encodings accept any bytes, and would turn the file into wrong letters without an error.
+    if (bytes.starts_with(byte_order_mark) && !text_.starts_with(byte_order_mark))
+      throw InputError("this begins with the byte order mark of UTF-8, so it is not {}. Leave out --encoding",
+                       encoding);
+    if (constexpr std::string_view swapped_mark = "\xEF\xBF\xBE"; text_.starts_with(swapped_mark))
+      throw InputError("the byte order mark says that this is not {}. Use --encoding utf-16", encoding);
   }
-  had_mark_ = text_.starts_with(byte_order_mark);
-  if (had_mark_) at_ = byte_order_mark.size();
+  if (text_.starts_with(byte_order_mark)) at_ = byte_order_mark.size();
+  had_mark_ = has_wide_mark || at_ > 0;
+  // The search for a header would report a wrong encoding as some other mistake.
+  refuse_zero_bytes(rest().substr(0, rest().find_first_of("\r\n")));
 }
 
 bool TextInput::read_piece() {
@@ -93,11 +115,10 @@ void TextInput::skip_line() {
 
 void TextInput::check_text(std::size_t bytes) const {
   if (std::all_of(rest().begin(), rest().begin() + bytes, [](signed char byte) { return byte > 0; })) return;
-  if (rest().substr(0, bytes).find('\0') != std::string_view::npos)
-    throw InputError("this has a zero byte, so it is no text, or else it needs --encoding utf-16le");
+  refuse_zero_bytes(rest().substr(0, bytes));
   if (is_utf8(rest().substr(0, bytes))) return;
   throw InputError(
-      "this is not UTF-8, and the file does not say what it is. If Windows has saved it in western Europe or America, "
+      "this is not UTF-8. Name its encoding: if Windows has saved it in western Europe or America, "
       "add --encoding windows-1252");
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "flotilla/detail/unicode.hpp"
 #include "sql/relation.hpp"
 
 namespace flotilla::sql {
@@ -81,8 +82,8 @@ std::vector<Token> tokens_of(std::string_view wording) {
       at += size_through(rest, 2, rest[0] == '-' ? "\n" : "*/");
       continue;
     }
-    if (constexpr std::string_view byte_order_mark = "\xef\xbb\xbf"; rest.starts_with(byte_order_mark)) {
-      at += byte_order_mark.size();
+    if (rest.starts_with(detail::byte_order_mark)) {  // SQLite takes it for white space
+      at += detail::byte_order_mark.size();
       continue;
     }
     const auto [kind, size] = first_token(rest);

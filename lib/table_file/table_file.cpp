@@ -103,7 +103,9 @@ Commands declare_table(const Object::Member& member, const Targets& targets) {
 
 flotilla::Result<flotilla::Commands> flotilla::model::table_file(std::string_view text) {
   namespace file = flotilla::table_file;
-  const std::string json = file::without_comments(detail::text_as_saved(std::string(text)));
+  const auto checked = detail::utf8_text(text);
+  if (!checked) return fail(checked.error());
+  const std::string json = file::without_comments(*checked);
   const auto root = encoding::JsonView::parse(json);
   if (!root) return fail(root.error());
   try {

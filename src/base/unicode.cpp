@@ -6,49 +6,48 @@
 #include <array>
 #include <cerrno>
 #include <cstdint>
-#include <utility>
 
 #include <fmt/format.h>
+#include <boost/locale/utf.hpp>
 
 namespace flotilla::detail {
+namespace {
+
+/// Returns the size of the longest beginning that is valid UTF-8.
+std::size_t valid_bytes(std::string_view bytes) {
+  std::string_view rest = bytes;
+  while (!rest.empty()) {
+    const std::size_t size = static_cast<unsigned char>(rest[0]) < 0x80 ? 1 : character_bytes(rest);
+    if (size == 0) break;
+    rest.remove_prefix(size);
+  }
+  return bytes.size() - rest.size();
+}
+
+}  // namespace
 
 std::size_t character_bytes(std::string_view text) {
-  const auto byte = [&](std::size_t at) { return static_cast<unsigned char>(text[at]); };
-  const std::size_t size = byte(0) < 0x80   ? 1
-                           : byte(0) < 0xc2 ? 0
-                           : byte(0) < 0xe0 ? 2
-                           : byte(0) < 0xf0 ? 3
-                           : byte(0) < 0xf5 ? 4
-                                            : 0;
-  if (size == 0 || size > text.size()) return 0;
-  for (std::size_t at = 1; at < size; ++at) {
-    if ((byte(at) & 0xc0) != 0x80) return 0;
-  }
-  const bool overlong = (byte(0) == 0xe0 && byte(1) < 0xa0) || (byte(0) == 0xf0 && byte(1) < 0x90);
-  // Surrogates and numbers above U+10FFFF are no characters.
-  const bool out_of_range = (byte(0) == 0xed && byte(1) >= 0xa0) || (byte(0) == 0xf4 && byte(1) >= 0x90);
-  return overlong || out_of_range ? 0 : size;
+  namespace utf = boost::locale::utf;
+  const char* next = text.data();
+  const utf::code_point code = utf::utf_traits<char>::decode(next, text.data() + text.size());
+  return code == utf::illegal || code == utf::incomplete ? 0 : static_cast<std::size_t>(next - text.data());
 }
 
 bool is_utf8(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const std::size_t size = static_cast<unsigned char>(bytes[0]) < 0x80 ? 1 : character_bytes(bytes);
-    if (size == 0) return false;
-    bytes.remove_prefix(size);
-  }
-  return true;
+  return valid_bytes(bytes) == bytes.size();
 }
 
-std::string_view evident_encoding(std::string_view beginning) {
-  using namespace std::string_view_literals;
-  if (beginning.starts_with(byte_order_mark)) return "UTF-8";
-  if (beginning.starts_with("\xFF\xFE\0\0"sv)) return "UTF-32LE";
-  if (beginning.starts_with("\0\0\xFE\xFF"sv)) return "UTF-32BE";
-  std::string zeros;
-  for (const char byte : beginning.substr(0, 4)) zeros += byte == '\0' ? '0' : 'x';
-  if (beginning.starts_with("\xFF\xFE") || zeros == "x0x0") return "UTF-16LE";
-  if (beginning.starts_with("\xFE\xFF") || zeros == "0x0x") return "UTF-16BE";
-  return {};
+Result<std::string> utf8_text(std::string_view bytes, std::uint64_t first_line) {
+  std::string text(bytes.substr(bytes.starts_with(byte_order_mark) ? byte_order_mark.size() : 0));
+  if (text.find('\n') == std::string::npos) std::ranges::replace(text, '\r', '\n');
+  // UTF-16 without a byte order mark is often valid UTF-8, so only its zero bytes give it away.
+  const std::size_t zero = text.find('\0');
+  const std::size_t wrong = std::min(zero, valid_bytes(text));
+  if (wrong == text.size()) return text;
+  return fail(Errc::invalid_argument,
+              fmt::format("line {}: this is not UTF-8{}. Save the file as UTF-8",
+                          first_line + std::ranges::count(std::string_view(text).substr(0, wrong), '\n'),
+                          zero == std::string::npos ? "" : ", and has zero bytes as UTF-16 does"));
 }
 
 Result<Recoder> Recoder::from(const std::string& encoding) {
@@ -77,17 +76,6 @@ bool Recoder::append(std::string_view bytes, std::string& text) {
   }
   rest_.erase(0, rest_.size() - left);
   return code != EILSEQ;
-}
-
-std::string text_as_saved(std::string bytes) {
-  if (const std::string_view encoding = evident_encoding(bytes); !encoding.empty()) {
-    auto recoder = Recoder::from(std::string(encoding));
-    if (std::string text; recoder && recoder->append(bytes, text) && !recoder->is_within_character())
-      bytes = std::move(text);
-  }
-  if (bytes.starts_with(byte_order_mark)) bytes.erase(0, byte_order_mark.size());
-  if (bytes.find('\n') == std::string::npos && is_utf8(bytes)) std::ranges::replace(bytes, '\r', '\n');
-  return bytes;
 }
 
 }  // namespace flotilla::detail

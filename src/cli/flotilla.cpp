@@ -197,7 +197,9 @@ Result<std::string> read_small_file(const std::string& path) {
   if (file.good())
     return fail(Errc::invalid_argument, fmt::format("{} has more than 1 MiB. Is it the right file?", path));
   if (!file.eof()) return fail(Errc::not_found, fmt::format("{} cannot be read", path));
-  return detail::text_as_saved(text.substr(0, static_cast<std::size_t>(file.gcount())));
+  auto checked = detail::utf8_text(text.substr(0, static_cast<std::size_t>(file.gcount())));
+  if (!checked) return fail(Errc::invalid_argument, fmt::format("{}, {}", path, checked.error().message()));
+  return checked;
 }
 
 Result<std::string> read_secret(const std::string& path, std::string_view kind) {

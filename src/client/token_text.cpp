@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/unicode.hpp"
 #include "flotilla/detail/value_text.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "net/tls/secrets.hpp"
@@ -77,9 +78,9 @@ Result<std::string> read_token_file(const std::filesystem::path& path) {
   if (!file.is_open()) return fail(Errc::io_error, fmt::format("{} is no file that can be read", path.string()));
   std::string text(std::size_t{1} << 12, '\0');
   text.resize(static_cast<std::size_t>(file.read(text.data(), std::ssize(text)).gcount()));
-  constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
-  if (text.starts_with(byte_order_mark)) text.erase(0, byte_order_mark.size());
-  std::string token(detail::trimmed(std::string_view(text).substr(0, text.find('\n'))));
+  const auto line = detail::utf8_text(text.substr(0, text.find('\n')));
+  if (!line) return fail(Errc::invalid_argument, fmt::format("{}, {}", path.string(), line.error().message()));
+  std::string token(detail::trimmed(*line));
   if (name_of_token(token) || SignInText::parse(token)) return token;
   return fail(Errc::invalid_argument,
               fmt::format("{} has no named token. `flotilla token create` makes one", path.string()));

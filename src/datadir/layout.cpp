@@ -177,16 +177,19 @@ Result<state::SkippedEntries> read_skipped(files::FileSystem& files, const std::
   auto text = files::read_file(files, skipped_path(data_dir));
   if (!text && text.error() == Errc::not_found) return state::SkippedEntries();
   if (!text) return fail(text.error());
+  const auto damaged = [&](const Error& why) {
+    return fail(Errc::damaged,
+                fmt::format("{}: {}. Nothing is lost: correct the file, or copy it from another member",
+                            skipped_path(data_dir), why.message()),
+                why);
+  };
+  text = detail::utf8_text(*text);
+  if (!text) return damaged(text.error());
   state::SkippedEntries entries;
-  std::istringstream words(detail::text_as_saved(*text));
+  std::istringstream words(*text);
   for (std::string word; words >> word;) {
     const auto id = state::parse_entry_id(word);
-    if (!id) {
-      return fail(Errc::damaged,
-                  fmt::format("{}: {}. Nothing is lost: correct the file, or copy it from another member",
-                              skipped_path(data_dir), id.error().message()),
-                  id.error());
-    }
+    if (!id) return damaged(id.error());
     entries.insert(*id);
   }
   return entries;

@@ -46,12 +46,34 @@ TEST_CASE("a list may have spaces and a last comma") {
         std::vector<std::string>{"a:1", "b:2", "c:3", "unix:/my socket"});
 }
 
-TEST_CASE("a small file is read in each encoding that shows itself, and any other bytes stay as they are") {
+TEST_CASE("a small file is UTF-8 with or without a mark, and other bytes are refused with their line") {
   using namespace std::string_literals;
-  using flotilla::detail::text_as_saved;
-  for (const std::string& bytes : {"\xEF\xBB\xBFxé\n"s, "\xFF\xFEx\0\xE9\0\n\0"s, "\0x\0\xE9\0\n"s, "xé\r"s})
-    CHECK(text_as_saved(bytes) == "xé\n");
-  CHECK(text_as_saved("\xFF\xFE\r") == "\xFF\xFE\r");
+  using flotilla::detail::utf8_text;
+  for (const char* bytes : {"xé\n", "\xEF\xBB\xBFxé\n", "xé\r"}) CHECK(utf8_text(bytes).value() == "xé\n");
+  CHECK(utf8_text("").value().empty());
+  for (const std::string& bytes : {"\xFF\xFEx\0\n\0"s, "x\0\n\0"s, "\0x\0\n"s, "x\0\0\0"s}) {
+    CHECK(utf8_text(bytes).error().message() ==
+          "line 1: this is not UTF-8, and has zero bytes as UTF-16 does. Save the file as UTF-8");
+  }
+  for (const char* bytes : {"a\r\ncaf\xE9\r\n", "a\rcaf\xE9", "\xEF\xBB\xBFx\n\xC3"})
+    CHECK(utf8_text(bytes).error().message() == "line 2: this is not UTF-8. Save the file as UTF-8");
+}
+
+// Members store results that depend on this, so it must not change with the version of a library.
+TEST_CASE("a character is exactly what Unicode calls well-formed UTF-8") {
+  using flotilla::detail::character_bytes;
+  for (const std::string_view right : {"\x7F", "\xC2\x80", "\xDF\xBF", "\xE0\xA0\x80", "\xED\x9F\xBF", "\xEE\x80\x80",
+                                       "\xEF\xBF\xBF", "\xF0\x90\x80\x80", "\xF4\x8F\xBF\xBF"}) {
+    CHECK(character_bytes(std::string(right) + "\x80") == right.size());
+    for (std::size_t at = 1; at < right.size(); ++at) {
+      CHECK(character_bytes(right.substr(0, at)) == 0);
+      for (const char no_continuation : {'\x7F', '\xC0'})
+        CHECK(character_bytes(std::string(right).replace(at, 1, 1, no_continuation)) == 0);
+    }
+  }
+  for (const char* wrong : {"\x80", "\xC0\x80", "\xC1\xBF", "\xE0\x9F\xBF", "\xED\xA0\x80", "\xED\xBF\xBF",
+                            "\xF0\x8F\xBF\xBF", "\xF4\x90\x80\x80", "\xF5\x80\x80\x80", "\xFF"})
+    CHECK(character_bytes(wrong) == 0);
 }
 
 TEST_CASE("text in quotes keeps its letters whole, and loses its control characters") {

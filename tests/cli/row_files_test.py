@@ -33,15 +33,42 @@ class Files(RowsCase):
                  'sep=;\nValue;ID\n"a ""b"", c";Zoë\n;\n東京😀;007\n', 'key\tvalue\nZoë\ta "b", c\n007\t東京😀',
                  'key, value\nZoë, "a ""b"", c"\n007, 東京😀\n', PLAIN.replace('007', '\ufeffkey,value\n007'),
                  lines(objects).replace('\n', '\r\n\r\n'), json.dumps(objects, indent=2, ensure_ascii=False)]
-        files = [text.encode() for text in texts]
-        files += [text.encode(name) for text in (PLAIN, texts[-1])
-                  for name in ('utf-8-sig', 'utf-16', 'utf-16-be', 'utf-32')]
+        files = [[text.encode()] for text in texts]
+        for text in PLAIN, texts[-1]:
+            files += [[text.encode('utf-8-sig')], [text.encode('utf-8-sig'), '--encoding', 'utf8']]
+            files += [[text.encode(name), '--encoding', name] for name in ('utf-16', 'utf-16le', 'utf-16be', 'utf-32')]
         for number, file in enumerate(files):
             with self.subTest(file):
-                self.load(number, file)
+                self.load(number, *file)
                 self.assertEqual(self.rows(number), wanted)
         self.load('windows', 'a;5 €'.encode('cp1252'), '--encoding', 'windows-1252', '--columns', 'key, value')
         self.assertEqual(self.rows('windows'), {'a': '5 €'})
+
+    def test_a_file_in_another_encoding_than_the_named_one_is_refused(self):
+        for text in PLAIN, '"key";"value"\r\n"a";"1"\r\n', lines([{'key': 'a', 'value': '1'}]):
+            for saved_as, said, *options in (
+                    ('utf-16', 'Add --encoding utf-16'), ('utf-32', '--encoding utf-32'),
+                    ('utf-16', 'Add --encoding utf-16', '--skip-lines', 1),
+                    ('utf-16le', 'zero byte.*--encoding utf-16le'), ('utf-16be', 'zero byte.*--encoding .*utf-16be'),
+                    ('utf-16', 'zero byte.*--encoding', '--encoding', 'latin1'),
+                    ('utf-16', 'not utf-16be. Use --encoding utf-16', '--encoding', 'utf-16be'),
+                    ('utf-8-sig', 'mark of UTF-8.*Leave out --encoding', '--encoding', 'latin1')):
+                with self.subTest(text=text, saved_as=saved_as, options=options):
+                    self.assertRegex(self.refused('t', text.encode(saved_as), *options), 'line 1: .*' + said)
+        self.assertEqual(self.output('export', '--all'), b'')
+
+    def test_a_mark_removes_the_apostrophes_of_an_export_in_each_encoding(self):
+        for name, saved_as in ('utf-16', 'utf-16le'), ('utf-16', 'utf-16be'), ('utf-16le', 'utf-16le'):
+            self.load(name + saved_as, "\ufeffkey,value\na,'=1\n".encode(saved_as), '--encoding', name)
+            self.assertEqual(self.rows(name + saved_as), {'a': '=1'})
+
+    def test_a_script_of_sql_is_utf8(self):
+        script = "SELECT 1 a;\r\nSELECT hex('é\r\n\ufeff') b;\r\n"
+        self.assertIn(b'C3A90D0AEFBBBF', self.output('sql', given=('.tables\r\n' + script).encode('utf-8-sig')))
+        for saved_as, said in ('utf-16', 'line 1: .*UTF-16'), ('utf-16be', 'line 1: .*UTF-16'), ('cp1252', 'line 2: '):
+            done = self.verb('sql', given=script.encode(saved_as, 'ignore'))
+            self.assertEqual(done.returncode, 1)
+            self.assertRegex(done.stderr.decode(), said + '.*Save the file as UTF-8')
 
     def test_options_settle_what_a_file_leaves_open(self):
         text = '#key\tvalue\na\t"Heroes\n# a "note\nb\nc\t12"\n#'
@@ -56,7 +83,7 @@ class Files(RowsCase):
         csv.writer(table).writerows([('key', 'value'), *wanted.items()])
         objects = lines({'key': key, 'value': value} for key, value in wanted.items())
         for number, text in enumerate((table.getvalue(), objects)):
-            self.load(number, text.encode('utf-16'))
+            self.load(number, text.encode('utf-16'), '--encoding', 'utf-16')
             self.assertEqual(self.rows(number), wanted)
             self.assertIn(f'line {text.count(chr(10)) + 1}:', self.refused(number, text + 'odd', '--dry-run'))
 
@@ -112,7 +139,7 @@ class Files(RowsCase):
                 ('t', PLAIN + 'k' * 512 + ',1', 'line 4: the key has 512 bytes'),
                 ('t', PLAIN + ',' * 20_000, 'line 4: .*more than 16384 cells'),
                 ('t', PLAIN.encode() + b'caf\xe9,1', 'line 4: .*--encoding'),
-                ('t', (PLAIN + 'x,yz').encode('utf-16')[:-1], 'line 4: .*no text in UTF-16'),
+                ('t', (PLAIN + 'x,yz').encode('utf-16')[:-1], 'line 4: .*no text in utf-16', '--encoding', 'utf-16'),
                 ('t', gzip.compress(PLAIN.encode()), 'compressed'),
                 ('t', PLAIN, 'no such column', '--ignore-column', 'pasword'),
                 ('t', pair + r'{"key":"b","value":"C:\Users"}', 'line 2, column 24: .*backslash'),

@@ -21,7 +21,7 @@ class Settings(ProgramCase):
 
     def test_a_size_is_the_same_everywhere(self):
         ways = [['--client-memory-bytes-max', '1.5GiB'], ['--set', 'client-memory-bytes-max = 1536 MB'],
-                ['--config', self.file('client_memory_bytes_max = "1.5GiB"\r\n', 'utf-16', 'a')],
+                ['--config', self.file('client_memory_bytes_max = "1.5GiB"\r\n', name='a')],
                 ['--config', self.file('[set]\nclient_memory_bytes_max = "1.5GiB"', 'utf-8-sig', 'b')],
                 ['--config', self.file('set = ["client_memory_bytes_max=1GiB"]'), '--client-memory-bytes-max=1.5G']]
         for number, words in enumerate(ways):
@@ -49,6 +49,18 @@ class Settings(ProgramCase):
         file = self.file('[set]\npriority = 1\napply_interval = "2x"')
         self.assertIn('line 3', self.refusal('serve', self.files / 'data', '--config', file))
 
+    def test_a_file_that_is_not_utf8_is_refused_and_never_gives_another_secret(self):
+        digits = '0123456789abcdef' * 4
+        serve = 'serve', self.files / 'data', '--listen', f'127.0.0.1:{free_ports(1)[0]}'
+        for words, text in (([*serve, '--config'], '# é\nplain-text = true'), ([*serve, '--tables'], '// é\n{}'),
+                            ([*serve, '--secret'], f'# é\n{digits}'), ([*serve, '--http-token'], f'é{digits}'),
+                            ([*serve, '--redis-password'], f'é{digits}'), (['ls', '-c', serve[3], '--token'], 'é')):
+            for encoding, cause in ('utf-16', 'UTF-16'), ('utf-16le', 'UTF-16'), ('cp1252', 'not UTF-8'):
+                with self.subTest(option=words[-1], encoding=encoding):
+                    said = self.refusal(*words, self.file(text, encoding, 'saved'))
+                    self.assertRegex(said, f'saved[,:] line 1: .*{cause}.*Save the file as UTF-8')
+                    self.assertNotIn(digits, said)
+
     def test_a_setting_without_effect_is_named(self):
         member = self.member('data', '--map-size', '1GiB', '--set', 'map_size=2GiB', '--set', 'sync_interval=1s',
                              '--config', self.file('set = ["priority=1"]'))
@@ -62,7 +74,7 @@ class Settings(ProgramCase):
     def test_each_address_of_a_list_works_or_the_list_is_refused(self):
         self.program.run('secret', self.files / 'secret')
         member = self.member('data', '--secret', self.files / 'secret')
-        secret = self.file((self.files / 'secret').read_text().replace('\n', '\r\n'), 'utf-16', 'from windows')
+        secret = self.file((self.files / 'secret').read_text().replace('\n', '\r\n'), 'utf-8-sig', 'from windows')
         nobody = f'127.0.0.1:{free_ports(1)[0]}'
         program = Program(self.program.path, {'FLOTILLA': f'{nobody}, {member.address}\r', 'FLOTILLA_SECRET': secret})
         program.run('put', 'names', 'Zoë Müller', '東京')

@@ -43,7 +43,8 @@ class Transfers(RowsCase):
         process.kill()
         self.assertIn('they differ', self.refused('payments', payments(COUNT).replace('name 7,', 'x,'), '--replace'))
         self.assertIn('has fewer', self.refused('payments', payments(5), '--replace'))
-        self.assertIn('in an earlier run', self.load('payments', payments(COUNT).encode('utf-16'), '--replace'))
+        saved_again = payments(COUNT).encode('utf-16')
+        self.assertIn('in an earlier run', self.load('payments', saved_again, '--replace', '--encoding', 'utf-16'))
         self.assertEqual(self.rows('totals'), {'cents': COUNT})
         self.assertEqual(self.rows('flotilla:imports'), {})
 

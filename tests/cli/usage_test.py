@@ -163,7 +163,7 @@ class Usage(ProgramCase):
                 self.assertIn('in its first line', self.program.attempt('serve', self.files / 'data', option, self.files / 'blank').stderr)
 
     def test_serve_refuses_a_token_that_no_client_could_send(self):
-        (self.files / 'token').write_bytes(b'ab\0c')
+        (self.files / 'token').write_bytes(b'ab\1c')
         self.assertIn('control character', self.refusal('serve', self.files / 'data', '--http-token', self.files / 'token',
                                                         '--listen', f'127.0.0.1:{free_ports(1)[0]}'))
 

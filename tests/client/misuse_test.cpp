@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cfenv>
 #include <cstdlib>
+#include <fstream>
 #include <future>
 #include <optional>
 #include <thread>
@@ -175,4 +176,12 @@ TEST_CASE("what the handler of a subscription owns may call the client when it i
     const auto subscription = client.subscribe({}, [state](const ClientNews&) {}).value();
   }
   test::eventually([&] { return test::get(cluster[0], "k") == "gone"; });
+}
+
+TEST_CASE("a token file in UTF-16 is refused with that cause") {
+  test::Cluster cluster(1);
+  ClientOptions options = cluster[0].client_options();
+  options.token_file = cluster.path() / "token";
+  std::ofstream(options.token_file) << "\xFF\xFE" << std::string("f\0l\0t\0_\0", 8);
+  CHECK(Client::open(options).error().message().ends_with("as UTF-16 does. Save the file as UTF-8"));
 }

@@ -329,13 +329,17 @@ TEST_CASE("the verb also knows that a member has applied the last entry of its l
   CHECK_FALSE(killed.check(killed.command_at(db.status().applied_index).value().entry));
 }
 
-TEST_CASE("the list of skipped entries may come from any editor, but a wrong line stops the start") {
+TEST_CASE("the list of skipped entries may have a byte order mark, but a wrong line stops the start") {
   Scene scene;
   const Path directory = scene.crash();
   const std::string id = state::to_text(fatal_entry(directory));
   std::ofstream(directory / "skipped") << "1" << id << "\n";
   CHECK(scene.open(directory).error() == Errc::damaged);
   CHECK(repair::examine(directory, {}).refused());
+  std::ofstream(directory / "skipped") << "\xFF\xFE" << id[0] << '\0';
+  const Error in_utf16 = scene.open(directory).error();
+  CHECK(in_utf16 == Errc::damaged);
+  CHECK(in_utf16.message().find("Save the file as UTF-8") != std::string::npos);
   std::ofstream(directory / "skipped") << "\xEF\xBB\xBF" << id << " \r\n\r\n4711-9f3a01c26b7c";
   CHECK_FALSE(interruption_of(directory));
   DB db = scene.open(directory).value();

@@ -47,6 +47,8 @@ TEST_CASE("a table file may have comments, a byte order mark and CRLF") {
   CHECK_SAYS(model::table_file("/* one\r\ntwo */\r\n{\"a\": 1}"), "line 3: the table \"a\" must be an object");
   CHECK_SAYS(model::table_file("{\n/* open"), "line 2");
   CHECK_SAYS(model::table_file(""), "line 1");
+  CHECK_SAYS(model::table_file(std::string_view("{\0}\0", 4)), "UTF-16");
+  CHECK_SAYS(model::table_file("{}\n// caf\xe9"), "line 2: this is not UTF-8");
 }
 
 TEST_CASE("a type that no table can have is refused") {

@@ -1,7 +1,8 @@
-// Internal: UTF-8, and the other encodings in which editors and spreadsheets save text. Applications must not use this header.
+// Internal: UTF-8, and the conversion from an encoding that a user names. Applications must not use this header.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -16,8 +17,10 @@ inline constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
 std::size_t character_bytes(std::string_view text);
 bool is_utf8(std::string_view bytes);
 
-/// Returns the encoding that a byte order mark or the zeros in the first four bytes show; empty if they show none.
-std::string_view evident_encoding(std::string_view beginning);
+/// Returns the text of a small file, without a byte order mark. Lines end in "\n" or "\r\n".
+/// Error: invalid_argument, if it is not UTF-8 or has a zero byte. The message begins with the line, and quotes nothing,
+/// because the file may hold a secret.
+Result<std::string> utf8_text(std::string_view bytes, std::uint64_t first_line = 1);
 
 /// Converts a text to UTF-8, in chunks that may end within a character.
 class Recoder {
@@ -34,8 +37,5 @@ class Recoder {
   std::shared_ptr<void> converter_;
   std::string rest_;  ///< input that is not converted yet, such as the first bytes of a character
 };
-
-/// Returns the contents of a small file in UTF-8, without a byte order mark. Lines end in "\n" or "\r\n".
-std::string text_as_saved(std::string bytes);
 
 }  // namespace flotilla::detail

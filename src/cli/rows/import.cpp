@@ -217,7 +217,7 @@ std::vector<CLI::Option*> add_reading_options(CLI::App& subcommand, detail::rows
           ->allow_extra_args(false),
       subcommand.add_option("--comment", how.comment, "leave out the lines that begin with this")->option_text("TEXT"),
       subcommand.add_flag("--short-rows", how.has_short_rows, "rows may lack their last cells, which are then empty"),
-      subcommand.add_option("--encoding", how.encoding, "such as windows-1252. UTF-8, UTF-16 and UTF-32 need none")
+      subcommand.add_option("--encoding", how.encoding, "if the file is not UTF-8, such as windows-1252 or utf-16")
           ->option_text("NAME"),
       per_column("--decimal", how.decimals, {".", ","}, "the decimal mark, if numbers such as 1,234 leave it open"),
       per_column("--time-unit", how.time_units, {"s", "ms", "us", "ns", "stored"},

@@ -1,5 +1,6 @@
 // The subcommand `sql`.
 #include <algorithm>
+#include <cstdint>
 #include <iostream>
 #include <mutex>
 #include <optional>
@@ -16,6 +17,7 @@
 #include "cli/rows/results.hpp"
 #include "cli/rows/sql_output.hpp"
 #include "cli/rows/transfer.hpp"
+#include "flotilla/detail/unicode.hpp"
 #include "flotilla/detail/value_text.hpp"
 #include "flotilla/model/tokens.hpp"
 
@@ -116,11 +118,20 @@ class SqlShell {
     const bool prompts = ::isatty(STDIN_FILENO) != 0;
     if (prompts) print(stderr, "End each statement with a semicolon. .help lists the shortcuts, and Ctrl-D quits.\n");
     std::string text;
+    std::uint64_t line_number = 0;
     for (std::string line; print(stderr, !prompts       ? ""
                                          : text.empty() ? "sql> "
                                                         : "...> "),
                            std::getline(std::cin, line);) {
-      text.append(line).append("\n");
+      line += '\n';
+      const auto checked = detail::utf8_text(line, ++line_number);
+      if (!checked && !prompts) return refuse(checked.error());
+      if (!checked) {
+        print(stderr, "This line is not UTF-8, so the statement was not run. Set the terminal to UTF-8.\n");
+        text.clear();
+        continue;
+      }
+      text += text.empty() ? *checked : line;  // within a statement, a byte order mark may be a part of a string
       for (std::size_t size = 0; skip_to_statement(text), (size = first_statement_size(text)) > 0;
            text.erase(0, size)) {
         if (text.starts_with(".quit") || text.starts_with(".exit")) return Exit::done;

@@ -97,7 +97,9 @@ std::string shown(const std::filesystem::path& path) {
 }
 
 Result<Secrets> read_secrets(const std::filesystem::path& path) {
-  auto secrets = read_private(path).map(detail::text_as_saved).and_then(parse_secrets);
+  auto secrets = read_private(path)
+                     .and_then([](const std::string& bytes) { return detail::utf8_text(bytes); })
+                     .and_then(parse_secrets);
   if (secrets) return secrets;
   return fail(Errc::invalid_argument,
               fmt::format("the secret of the cluster cannot be used: {}: {}. All members need the same one. If the "
