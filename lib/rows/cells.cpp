@@ -149,7 +149,7 @@ std::string_view CellReader::text_of(const Field& field, const Cell& cell) {
   if (cell.form == Cell::Form::null && !text.empty())
     throw CellError("{}", about("stands for no value, but the field is not optional"));
   if (field.is_hex) {
-    auto bytes = bytes_of_hex(text);
+    auto bytes = bytes_of_bytea(text);
     return decoded_ = bytes ? std::move(*bytes) : throw CellError("{}", about("must be pairs of hexadecimal digits"));
   }
   // A database may hold {"base64":"..."} as an ordinary text. So in its files, that form is decoded only if the bytes
@@ -158,7 +158,7 @@ std::string_view CellReader::text_of(const Field& field, const Cell& cell) {
   if (auto bytes = bytes_in_cell(text); bytes && !(is_from_database && is_plain_text(*bytes)))
     return decoded_ = std::move(*bytes);
   if (cell.form != Cell::Form::bare) return text;
-  if (has_prefix(text, "\\x") && bytes_of_hex(text)) {
+  if (has_prefix(text, "\\x") && bytes_of_bytea(text)) {
     ambiguities_.warn("hex", field.column,
                       [&] { return about("is stored as this text. If it is a bytea, name its column with --hex"); });
   } else if (text == "\\N" && may_be_postgres && !how_.has_escapes) {
@@ -268,7 +268,7 @@ void CellReader::read_nested(const TypePlace& place, const Field& field, std::st
                          : "");
   }
   std::optional<std::string> json;
-  const auto bytes = is_list && (field.is_hex || has_prefix(text, "\\x")) ? bytes_of_hex(text) : std::nullopt;
+  const auto bytes = is_list && (field.is_hex || has_prefix(text, "\\x")) ? bytes_of_bytea(text) : std::nullopt;
   if (bytes || text.empty()) {
     std::string numbers;
     for (const char byte : bytes.value_or("")) numbers += fmt::format("{}{}", numbers.empty() ? "" : ",", byte & 0xff);

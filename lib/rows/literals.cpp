@@ -6,6 +6,7 @@
 
 #include "encoding/text.hpp"
 #include "encoding/time_text.hpp"
+#include "flotilla/detail/hex.hpp"
 #include "rows/errors.hpp"
 
 namespace flotilla::detail::rows {
@@ -118,12 +119,9 @@ std::string without_escapes(std::string_view text) {
   return bytes;
 }
 
-std::optional<std::string> bytes_of_hex(std::string_view text) {
+std::optional<std::string> bytes_of_bytea(std::string_view text) {
   take_prefix(text, "\\x");
-  if (text.size() % 2 != 0 || text.find_first_not_of("0123456789abcdefABCDEF") != text.npos) return std::nullopt;
-  std::string bytes;
-  while (!text.empty()) bytes += static_cast<char>(take_code(text, 2, 16).value_or(0));
-  return bytes;
+  return bytes_of_hex(text);
 }
 
 std::optional<std::string> json_of_postgres(std::string_view text) {

@@ -15,7 +15,7 @@ bool looks_escaped(std::string_view text);
 bool has_only_escapes(std::string_view beginning);
 std::string without_escapes(std::string_view text);
 /// Decodes a PostgreSQL bytea such as \x00ff. The prefix \x is optional.
-std::optional<std::string> bytes_of_hex(std::string_view text);
+std::optional<std::string> bytes_of_bytea(std::string_view text);
 /// Turns an array such as {1,"a b",NULL}, or a row such as (1,"a b",), into a JSON array of strings and nulls. nullopt if it is
 /// neither.
 std::optional<std::string> json_of_postgres(std::string_view text);

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/hex.hpp"
 #include "flotilla/detail/unicode.hpp"
 #include "flotilla/detail/value_text.hpp"
 #include "flotilla/model/tokens.hpp"
@@ -57,17 +58,15 @@ std::optional<SignInText> SignInText::parse(std::string_view text) {
   SignInText found{.issuer = std::string(middle.substr(0, first)),
                    .end = LogTime(std::chrono::microseconds(leading_hex(middle.substr(last + 1)))),
                    .digits = std::string(text.substr(text.size() - token_digits))};
-  for (std::size_t at = first + 1; at < last; at += 2)
-    found.user += static_cast<char>(leading_hex(middle.substr(at, 2)));
+  found.user = detail::bytes_of_hex(middle.substr(first + 1, last - first - 1)).value_or("");
   if (!state::is_token_name(found.issuer) || !state::is_user_name(found.user) || found.text() != text)
     return std::nullopt;
   return found;
 }
 
 std::string SignInText::text() const {
-  std::string hex_user;
-  for (const char byte : user) hex_user += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-  return fmt::format("{}{}~{}~{:x}_{}", token_prefix, issuer, hex_user, end.time_since_epoch().count(), digits);
+  return fmt::format("{}{}~{}~{:x}_{}", token_prefix, issuer, detail::hex_of(user), end.time_since_epoch().count(),
+                     digits);
 }
 
 Result<std::string> read_token_file(const std::filesystem::path& path) {

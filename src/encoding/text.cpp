@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include <fmt/format.h>
+#include <openssl/evp.h>
 
 namespace flotilla::encoding {
 namespace {
@@ -49,13 +50,13 @@ std::optional<std::string> end_of_prefix(std::string_view prefix) {
 }
 
 std::string base64(std::string_view bytes) {
-  std::string text;
-  for (std::size_t at = 0; at < bytes.size(); at += 3) {
-    std::uint32_t group = 0;
-    const std::size_t count = std::min<std::size_t>(3, bytes.size() - at);
-    for (std::size_t i = 0; i < 3; ++i)
-      group = group << 8 | (i < count ? static_cast<unsigned char>(bytes[at + i]) : 0u);
-    for (std::size_t i = 0; i < 4; ++i) text += i <= count ? base64_digits[group >> (18 - 6 * i) & 63] : '=';
+  constexpr std::size_t piece_bytes = std::size_t{3} << 20;  // OpenSSL counts in an int
+  std::string text((bytes.size() + 2) / 3 * 4, '\0');
+  for (std::size_t at = 0; at < bytes.size(); at += piece_bytes) {
+    // OpenSSL appends a zero byte, for which a string always has room.
+    EVP_EncodeBlock(reinterpret_cast<unsigned char*>(&text[at / 3 * 4]),
+                    reinterpret_cast<const unsigned char*>(&bytes[at]),
+                    static_cast<int>(std::min(piece_bytes, bytes.size() - at)));
   }
   return text;
 }

@@ -1,4 +1,5 @@
 #include "flotilla/detail/value_text.hpp"
+#include "flotilla/detail/hex.hpp"
 
 #include <doctest/doctest.h>
 
@@ -74,6 +75,23 @@ TEST_CASE("a character is exactly what Unicode calls well-formed UTF-8") {
   for (const char* wrong : {"\x80", "\xC0\x80", "\xC1\xBF", "\xE0\x9F\xBF", "\xED\xA0\x80", "\xED\xBF\xBF",
                             "\xF0\x8F\xBF\xBF", "\xF4\x90\x80\x80", "\xF5\x80\x80\x80", "\xFF"})
     CHECK(character_bytes(wrong) == 0);
+}
+
+TEST_CASE("hexadecimal digits are written in lowercase, and read only in whole pairs") {
+  using flotilla::detail::bytes_of_hex;
+  const std::string bytes("\x00\x7f\x80\xab\xff", 5);
+  CHECK(flotilla::detail::hex_of(bytes) == "007f80abff");
+  CHECK(bytes_of_hex("007f80aBFF") == bytes);
+  CHECK(bytes_of_hex("") == "");
+  for (const char* wrong : {"0", "abc", "0g", "-1", " 1", "0x", "é"}) CHECK_FALSE(bytes_of_hex(wrong));
+}
+
+TEST_CASE("a percent sign that begins no escape is refused, unless the caller keeps it") {
+  using flotilla::detail::percent_decode;
+  for (const std::string stray : {"%", "%4", "%zz", "%-1"}) {
+    CHECK_FALSE(percent_decode("%2541" + stray));
+    CHECK(percent_decode("%2541" + stray, true) == "%41" + stray);
+  }
 }
 
 TEST_CASE("text in quotes keeps its letters whole, and loses its control characters") {

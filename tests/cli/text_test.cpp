@@ -8,6 +8,7 @@
 #include "cli/common/key_type.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/table.hpp"
+#include "encoding/text.hpp"
 #include "flotilla/keys.hpp"
 
 using namespace flotilla::cli;
@@ -20,6 +21,16 @@ TEST_CASE("a value is printed as it is only if it is text") {
   CHECK(text_or_escaped("\xcc\xc8") == R"(\xcc\xc8)");
   CHECK(text_or_escaped("\xc2\x9bJ") == R"(\xc2\x9bJ)");  // valid UTF-8, but it clears a terminal
   CHECK(text_or_escaped(std::string("\0\x1b[J\"", 5)) == R"(\x00\x1b[J\")");
+}
+
+TEST_CASE("base64 pads only its end, also for a value of many megabytes") {
+  using flotilla::encoding::base64;
+  CHECK(base64("").empty());
+  CHECK(base64("\xff") == "/w==");
+  CHECK(base64("\xfb\xff") == "+/8=");
+  constexpr std::size_t groups = 3'000'000;
+  const bool is_right = base64(std::string(3 * groups, '\xff') + "a") == std::string(4 * groups, '/') + "YQ==";
+  CHECK(is_right);
 }
 
 TEST_CASE("--key-type reads and writes the keys of a typed table") {

@@ -8,6 +8,7 @@
 
 #include "encoding/error_text.hpp"
 #include "flotilla/detail/failed_timer.hpp"
+#include "flotilla/detail/hex.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/json.hpp"
 #include "http/exchange/exchange.hpp"
@@ -27,16 +28,14 @@ std::size_t argument_bytes(const detail::Timer& timer) {
 
 /// Returns the fields of a JSON object. `arguments` is null if they are too large.
 std::string timer_fields(const detail::Timer& timer, std::string_view parameters) {
-  std::string id;
-  for (const char byte : timer.id) id += fmt::format("{:02x}", static_cast<unsigned char>(byte));
   std::string arguments = "null";
   if (argument_bytes(timer) <= shown_argument_bytes) {
     std::vector<std::string> plain;
     for (const Bytes& argument : timer.args) plain.push_back(json(argument));
     arguments = fmt::format("[{}]", fmt::join(detail::typed_arguments(timer, parameters).value_or(plain), ","));
   }
-  return fmt::format(R"("id":"{}","due_us":{},"command":{},"arguments":{})", id, timer.time.time_since_epoch().count(),
-                     json_text(timer.command), arguments);
+  return fmt::format(R"("id":"{}","due_us":{},"command":{},"arguments":{})", detail::hex_of(timer.id),
+                     timer.time.time_since_epoch().count(), json_text(timer.command), arguments);
 }
 
 std::string parameters_of(const DB& db, std::string_view command) {

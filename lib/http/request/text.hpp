@@ -9,17 +9,16 @@
 #include <vector>
 
 #include "encoding/text.hpp"
+#include "flotilla/detail/hex.hpp"
 #include "flotilla/detail/unicode.hpp"
 #include "standard/etag.hpp"
 
 namespace flotilla::http {
 
 using detail::is_utf8;
+using detail::percent_decode;
 using encoding::json;
 using encoding::json_text;
-
-/// Replaces %41 by A. Returns nullopt if a % is not followed by two hexadecimal digits.
-std::optional<std::string> percent_decode(std::string_view text);
 
 /// Returns nullopt if the text is no decimal number, or one that is too large.
 std::optional<std::uint64_t> parse_number(std::string_view text);

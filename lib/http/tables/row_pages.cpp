@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/hex.hpp"
+
 namespace flotilla::http {
 namespace {
 
@@ -29,13 +31,13 @@ struct PageStart {
     if (text == "first" || text == "last") return PageStart{is_reverse == (text == "first")};
     const std::size_t dot = text.find('.');
     if (dot == std::string_view::npos || (text[0] != 'a' && text[0] != 'b')) return std::nullopt;
-    const auto key = bytes_of_hex(text.substr(1, dot - 1));
-    const auto value = bytes_of_hex(text.substr(dot + 1));
+    const auto key = detail::bytes_of_hex(text.substr(1, dot - 1));
+    const auto value = detail::bytes_of_hex(text.substr(dot + 1));
     if (!key || !value) return std::nullopt;
     return PageStart{text[0] == 'b', RowBoundary{*key, *value}};
   }
   static std::string text(bool down, const RowBoundary& from) {
-    return fmt::format("{}{}.{}", down ? 'b' : 'a', hex_of_bytes(from.key), hex_of_bytes(from.value));
+    return fmt::format("{}{}.{}", down ? 'b' : 'a', detail::hex_of(from.key), detail::hex_of(from.value));
   }
 };
 

@@ -1,13 +1,13 @@
 #include "http/tables/typed_rows.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "encoding/page_cursors.hpp"
+#include "flotilla/detail/hex.hpp"
 
 namespace flotilla::http {
 namespace {
@@ -31,7 +31,7 @@ Result<void> narrow_listing(TypedRows& rows, const Target& target, std::string_v
   }
   const auto token = target.value("next");
   if (!token) return {};
-  const auto cursor = bytes_of_hex(*token);
+  const auto cursor = detail::bytes_of_hex(*token);
   if (!cursor || cursor->empty())
     return fail(Errc::invalid_argument, "`next` takes the value that the page before it has returned");
   const auto key = cursors_of(target).key_of(*cursor);
@@ -80,23 +80,7 @@ Result<TypedRows> select_typed(const ReadTxn& txn, const Target& target, bool is
 }
 
 std::string next_token(const Target& target, std::string_view key) {
-  return hex_of_bytes(cursors_of(target).cursor_of(key));
-}
-
-std::string hex_of_bytes(std::string_view bytes) {
-  std::string hex;
-  for (const char byte : bytes) hex += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-  return hex;
-}
-
-std::optional<Bytes> bytes_of_hex(std::string_view hex) {
-  Bytes bytes;
-  for (; hex.size() >= 2; hex.remove_prefix(2)) {
-    unsigned char byte = 0;
-    if (std::from_chars(hex.data(), hex.data() + 2, byte, 16).ptr != hex.data() + 2) return std::nullopt;
-    bytes += static_cast<char>(byte);
-  }
-  return hex.empty() ? std::optional(bytes) : std::nullopt;
+  return detail::hex_of(cursors_of(target).cursor_of(key));
 }
 
 Reply typed_row_of(const Exchange& exchange, const ReadTxn& txn) {

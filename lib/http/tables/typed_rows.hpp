@@ -23,8 +23,6 @@ Result<model::RecordedTable> typed_table(const ReadTxn& txn, std::string_view na
 Result<TypedRows> select_typed(const ReadTxn& txn, const Target& target, bool is_listing);
 /// The value of `next` for a page that begins with this pair.
 std::string next_token(const Target& target, std::string_view key);
-std::string hex_of_bytes(std::string_view bytes);
-std::optional<Bytes> bytes_of_hex(std::string_view hex);
 
 Reply typed_row_of(const Exchange& exchange, const ReadTxn& txn);
 

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/hex.hpp"
 #include "redis/resp/text.hpp"
 
 namespace flotilla::redis {
@@ -24,7 +25,7 @@ std::string monitor_line(LogTime time, unsigned database, std::string_view clien
       if (const std::size_t at = special.find(c); at != std::string_view::npos) {
         line += {'\\', "\\\"nrtab"[at]};
       } else {
-        c >= ' ' && c <= '~' ? line += c : line += "\\x" + hex_of({&c, 1});
+        c >= ' ' && c <= '~' ? line += c : line += "\\x" + detail::hex_of({&c, 1});
       }
     }
     line += '"';

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <new>
 
+#include "flotilla/detail/hex.hpp"
 #include "redis/lua/library.hpp"
 #include "redis/resp/text.hpp"
 
@@ -69,7 +70,7 @@ class JsonWriter {
       plain = i + 1;
       const std::size_t known = escaped_bytes.find(bytes[i]);
       add(known != std::string_view::npos ? std::string{'\\', escape_letters[known]}
-                                          : "\\u00" + hex_of(bytes.substr(i, 1)));
+                                          : "\\u00" + detail::hex_of(bytes.substr(i, 1)));
     }
     add(bytes.substr(plain));
     add("\"");

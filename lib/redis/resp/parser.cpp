@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/hex.hpp"
 #include "redis/resp/text.hpp"
 
 namespace flotilla::redis {
@@ -33,11 +34,6 @@ bool is_space(char c) {
   return std::isspace(static_cast<unsigned char>(c)) != 0;
 }
 
-int hex(char c) {
-  return std::isdigit(static_cast<unsigned char>(c)) != 0 ? c - '0'
-                                                          : std::tolower(static_cast<unsigned char>(c)) - 'a' + 10;
-}
-
 /// Reads a word in quotes, of which `line` begins with the first. Removes it from `line`.
 std::string take_quoted(std::string_view& line) {
   constexpr std::string_view unbalanced = "unbalanced quotes in request";
@@ -53,7 +49,7 @@ std::string take_quoted(std::string_view& line) {
     } else if (c == '\\' && line.size() > 1 && quote == '"') {
       const auto is_hex = [&](std::size_t i) { return std::isxdigit(static_cast<unsigned char>(line[i])) != 0; };
       if (line[1] == 'x' && line.size() > 3 && is_hex(2) && is_hex(3)) {
-        c = static_cast<char>(hex(line[2]) * 16 + hex(line[3]));
+        c = detail::bytes_of_hex(line.substr(2, 2))->front();
         used = 4;
       } else {
         constexpr std::string_view names = "nrtba";

@@ -97,13 +97,6 @@ std::vector<std::string_view> split(std::string_view text) {
   return words;
 }
 
-std::string hex_of(std::string_view bytes) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string text;
-  for (const char byte : bytes) text += {digits[byte >> 4 & 15], digits[byte & 15]};
-  return text;
-}
-
 bool is(std::string_view text, std::string_view word) {
   return text.size() == word.size() && std::equal(text.begin(), text.end(), word.begin(),
                                                   [](char one, char other) { return small(one) == small(other); });

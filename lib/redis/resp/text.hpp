@@ -25,8 +25,6 @@ std::string lower(std::string_view text);
 std::string upper(std::string_view text);
 /// Returns the words between single spaces.
 std::vector<std::string_view> split(std::string_view text);
-/// Returns two small hexadecimal digits for each byte.
-std::string hex_of(std::string_view bytes);
 /// Compares without regard to case. `word` is in capitals.
 bool is(std::string_view text, std::string_view word);
 

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/hex.hpp"
 #include "redis/resp/text.hpp"
 #include "redis/server/handlers.hpp"
 #include "redis/table/catalogue.hpp"
@@ -37,7 +38,7 @@ std::string new_password(const Words& words) {
     refuse("ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to 4096");
   unsigned char bytes[512];
   if (RAND_bytes(bytes, sizeof(bytes)) != 1) refuse("ERR the system has no random numbers");
-  return hex_of({reinterpret_cast<const char*>(bytes), sizeof(bytes)})
+  return detail::hex_of({reinterpret_cast<const char*>(bytes), sizeof(bytes)})
       .substr(0, static_cast<std::size_t>(bits + 3) / 4);
 }
 

@@ -6,6 +6,7 @@
 
 #include "common/access.hpp"
 #include "common/sha.hpp"
+#include "flotilla/detail/hex.hpp"
 #include "redis/resp/text.hpp"
 #include "redis/table/call.hpp"
 #include "redis/table/catalogue.hpp"
@@ -18,7 +19,7 @@ namespace {
 constexpr std::uint64_t steps_per_name = 256;
 
 std::string password_hash(std::string_view password) {
-  return hex_of(sha256(password));
+  return detail::hex_of(sha256(password));
 }
 
 bool is_one_word(std::string_view text) {

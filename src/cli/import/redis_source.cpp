@@ -1,7 +1,6 @@
 #include "cli/import/redis_source.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
 #include <map>
 #include <sstream>
@@ -11,6 +10,7 @@
 #include <fmt/ranges.h>
 
 #include "cli/common/verb.hpp"
+#include "flotilla/detail/hex.hpp"
 #include "flotilla/detail/value_text.hpp"
 #include "net/wire/address.hpp"
 
@@ -22,21 +22,6 @@ struct RedisUrl {
   RedisLogin login;
   std::optional<std::string> database;
 };
-
-/// Decodes the percent escapes of a URL. A % without two hexadecimal digits is kept, because people paste passwords
-/// without escaping them.
-std::string percent_decoded(std::string_view text) {
-  std::string bytes;
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    unsigned char byte = 0;
-    const char* const digits = text.data() + at + 1;
-    const bool is_escape =
-        text[at] == '%' && at + 2 < text.size() && std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2;
-    bytes += is_escape ? static_cast<char>(byte) : text[at];
-    at += is_escape ? 2 : 0;
-  }
-  return bytes;
-}
 
 /// The errors never quote the text, because it may contain a password.
 Result<RedisUrl> read_redis_url(std::string_view text) {
@@ -53,8 +38,9 @@ Result<RedisUrl> read_redis_url(std::string_view text) {
   RedisUrl url;
   if (const std::size_t end = text.rfind('@'); end != text.npos) {
     const std::size_t colon = std::min(text.find(':'), end);
-    url.login = {percent_decoded(text.substr(0, colon)),
-                 percent_decoded(text.substr(0, end).substr(std::min(colon + 1, end)))};
+    constexpr bool keeps_stray = true;  // people paste passwords without escaping them
+    url.login = {*detail::percent_decode(text.substr(0, colon), keeps_stray),
+                 *detail::percent_decode(text.substr(0, end).substr(std::min(colon + 1, end)), keeps_stray)};
     text.remove_prefix(end + 1);
   }
   url.address = text.substr(0, text.find('/'));

@@ -16,6 +16,7 @@
 #include "cli/common/report.hpp"
 #include "encoding/error_text.hpp"
 #include "flotilla/detail/failed_timer.hpp"
+#include "flotilla/detail/hex.hpp"
 #include "flotilla/encoding.hpp"
 #include "state/apply/timer_admin.hpp"
 
@@ -57,22 +58,9 @@ struct TimerArguments {
   bool json = false;
 };
 
-std::string timer_id_text(std::string_view id) {
-  std::string text;
-  for (const char byte : id) text += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-  return text;
-}
-
 bool is_timer_id_text(std::string_view text) {
   return text.size() == 2 * state::timer_id_bytes &&
          text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
-}
-
-Bytes timer_id_of(const std::string& text) {
-  Bytes id;
-  for (std::size_t at = 0; at < text.size(); at += 2)
-    id += static_cast<char>(std::stoi(text.substr(at, 2), nullptr, 16));
-  return id;
 }
 
 /// Decodes the answer of a member. If the member or the cluster is too old, the error begins with `needs`.
@@ -101,8 +89,8 @@ std::string timer_line(const detail::Timer& timer, std::string_view parameters, 
   const std::string arguments = typed ? list(*typed, without_controls) : list(timer.args, json_bytes);
   const std::uint64_t due = microseconds_of(timer.time);
   if (!as_json)
-    return fmt::format("{}  {}  {}  {}", timer_id_text(timer.id), time_text(due), printable(timer.command), arguments);
-  return object({{"id", json_text(timer_id_text(timer.id))},
+    return fmt::format("{}  {}  {}  {}", detail::hex_of(timer.id), time_text(due), printable(timer.command), arguments);
+  return object({{"id", json_text(detail::hex_of(timer.id))},
                  {"due_us", json(due)},
                  {"command", json_bytes(timer.command)},
                  {"typed", json(typed.has_value())},
@@ -174,7 +162,7 @@ int retry_or_drop_timers(Client& client, const TimerArguments& args) {
   std::size_t count = 0;
   Result<void> done;
   for (auto one = failed->timers.begin(); done && one != failed->timers.end(); ++one) {
-    if (!args.ids.empty() && missing.erase(timer_id_text(one->timer.id)) == 0) continue;
+    if (!args.ids.empty() && missing.erase(detail::hex_of(one->timer.id)) == 0) continue;
     done = retry_or_drop(client, *one, retries, failed->revision);
     if (done) ++count;
   }
@@ -234,7 +222,8 @@ Result<void> cancel_timers_of_command(Client& client, const std::string& command
 Result<void> cancel_timers_with_ids(Client& client, const std::set<std::string>& ids, state::CancelledTimers& total) {
   for (auto id = ids.begin(); id != ids.end();) {
     std::vector<std::string> call_args{std::string(state::cancel_by_ids)};
-    for (; id != ids.end() && call_args.size() <= timer_ids_per_call; ++id) call_args.push_back(timer_id_of(*id));
+    for (; id != ids.end() && call_args.size() <= timer_ids_per_call; ++id)
+      call_args.push_back(detail::bytes_of_hex(*id).value());
     if (auto done = cancel_timers_once(client, call_args, total); !done) return done;
   }
   return {};
@@ -243,7 +232,7 @@ Result<void> cancel_timers_with_ids(Client& client, const std::set<std::string>&
 void explain_missing_timers(Client& client, const std::vector<Bytes>& ids) {
   const auto failed = fetch_failed_timers(client, "").value_or(detail::FailedTimerPage()).timers;
   for (const Bytes& id : ids) {
-    const std::string text = timer_id_text(id);
+    const std::string text = detail::hex_of(id);
     if (std::ranges::any_of(failed, [&](const detail::FailedTimer& one) { return one.timer.id == id; })) {
       print(stderr, fmt::format("The timer {0} has run and failed. `flotilla timers drop {0}` forgets it.\n", text));
     } else {

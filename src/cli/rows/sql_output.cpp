@@ -7,6 +7,7 @@
 
 #include "base/printable.hpp"
 #include "cli/common/bytes.hpp"
+#include "flotilla/detail/hex.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -20,9 +21,7 @@ std::string exact_cell_text(const sql::Value& value) {
   if (const auto* const text = std::get_if<std::string>(&value)) return *text;
   const auto* const blob = std::get_if<sql::Blob>(&value);
   if (blob == nullptr) return "NULL";
-  std::string digits;
-  for (const char byte : blob->bytes) digits += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-  return "x'" + digits + "'";
+  return "x'" + detail::hex_of(blob->bytes) + "'";
 }
 
 std::string safe_cell_text(std::string_view text) {

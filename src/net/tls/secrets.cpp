@@ -20,6 +20,7 @@
 #include "base/file_access.hpp"
 #include "base/log_sink.hpp"
 #include "base/shortage.hpp"
+#include "flotilla/detail/hex.hpp"
 #include "flotilla/detail/thread.hpp"
 #include "flotilla/detail/unicode.hpp"
 #include "flotilla/detail/value_text.hpp"
@@ -32,33 +33,9 @@ constexpr std::size_t key_bytes = 32;
 constexpr std::size_t name_bytes = 8;
 constexpr std::string_view name_salt = "flotilla: name of a secret";
 
-std::string to_hex(std::string_view bytes) {
-  std::string text;
-  for (const char byte : bytes) text += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-  return text;
-}
-
-std::optional<unsigned> digit(char text) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  const std::size_t value = digits.find(text >= 'A' && text <= 'F' ? static_cast<char>(text - 'A' + 'a') : text);
-  return value == std::string_view::npos ? std::nullopt : std::optional(static_cast<unsigned>(value));
-}
-
-std::optional<std::string> from_hex(std::string_view text) {
-  if (text.size() != 2 * key_bytes) return std::nullopt;
-  std::string bytes;
-  for (std::size_t i = 0; i < text.size(); i += 2) {
-    const auto high = digit(text[i]);
-    const auto low = digit(text[i + 1]);
-    if (!high || !low) return std::nullopt;
-    bytes += static_cast<char>(*high << 4 | *low);
-  }
-  return bytes;
-}
-
 std::string name_of(const std::string& key) {
   const std::string input = std::string(name_salt) + key;
-  return to_hex(sha256(input).substr(0, name_bytes));
+  return detail::hex_of(sha256(input).substr(0, name_bytes));
 }
 
 /// Reading a pipe or a device might never end.
@@ -185,8 +162,8 @@ Result<Secrets> parse_secrets(std::string_view text) {
     const std::string_view line = detail::trimmed(text.substr(0, end));
     text = end == std::string_view::npos ? std::string_view() : text.substr(end + 1);
     if (line.empty() || line.starts_with('#')) continue;
-    auto key = from_hex(line);
-    if (!key)
+    auto key = detail::bytes_of_hex(line);
+    if (!key || key->size() != key_bytes)
       return fail(Errc::invalid_argument, fmt::format("line {} is not a secret of 64 hexadecimal digits", number));
     std::string name = name_of(*key);
     secrets->push_back({std::move(*key), std::move(name)});
@@ -205,7 +182,7 @@ std::string sha256(std::string_view bytes) {
 std::string new_secret() {
   std::string key(key_bytes, '\0');
   FLOTILLA_ASSERT(RAND_priv_bytes(reinterpret_cast<unsigned char*>(key.data()), key_bytes) == 1);
-  return to_hex(key) + "\n";
+  return detail::hex_of(key) + "\n";
 }
 
 /// Reads the files whenever they have changed.
