@@ -6,5 +6,5 @@ foreach folder : ['common', 'standard', 'health']
   subdir(folder)
 endforeach
 standard_lib = static_library('standard', standard_sources, override_options: large_units[standard_sources.length()],
-  include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, openssl_dep])
+  include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep])
 flotilla_parts += standard_lib

@@ -1,12 +1,12 @@
 #include "standard/etag.hpp"
 
-#include "common/sha.hpp"
 #include "flotilla/detail/hex.hpp"
+#include "flotilla/detail/sha.hpp"
 
 namespace flotilla::http {
 
 std::string etag(std::string_view value) {
-  return '"' + detail::hex_of(sha256(value).substr(0, 16)) + '"';
+  return '"' + detail::hex_of(detail::sha256(value).substr(0, 16)) + '"';
 }
 
 }  // namespace flotilla::http

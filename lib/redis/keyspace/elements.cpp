@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <limits>
 
-#include "common/sha.hpp"
+#include "flotilla/detail/sha.hpp"
 #include "redis/resp/text.hpp"
 
 namespace flotilla::redis {
@@ -35,7 +35,7 @@ std::string_view take_part(std::string_view& in) {
 
 std::string shortened(std::string_view text) {
   if (text.size() <= short_text_max) return std::string(text);
-  return std::string(text.substr(0, prefix_bytes)) + sha256(text);
+  return std::string(text.substr(0, prefix_bytes)) + detail::sha256(text);
 }
 
 /// Only shortened texts have exactly this size.

@@ -8,8 +8,8 @@
 
 #include <fmt/format.h>
 
-#include "common/sha.hpp"
 #include "flotilla/detail/applied_time.hpp"
+#include "flotilla/detail/sha.hpp"
 #include "redis/keyspace/messages.hpp"
 #include "redis/resp/limit.hpp"
 #include "redis/resp/text.hpp"
@@ -184,7 +184,7 @@ std::uint64_t Space::new_id() {
 
 std::string Space::row_name(std::string_view key) {
   if (key.size() <= short_key_max) return std::string(key) + '\0';
-  return std::string(key.substr(0, short_key_max - digest_bytes)) + sha256(key) + '\1';
+  return std::string(key.substr(0, short_key_max - digest_bytes)) + detail::sha256(key) + '\1';
 }
 
 void throw_malformed() {

@@ -2,8 +2,8 @@
 
 #include <atomic>
 
-#include "common/sha.hpp"
 #include "flotilla/detail/hex.hpp"
+#include "flotilla/detail/sha.hpp"
 #include "redis/lua/library.hpp"
 #include "redis/lua/replies.hpp"
 #include "redis/resp/text.hpp"
@@ -43,7 +43,7 @@ void push_strings(lua_State* state, const Args& args, std::size_t first, std::si
 }  // namespace
 
 std::string sha1_of(std::string_view bytes) {
-  return detail::hex_of(sha1(bytes));
+  return detail::hex_of(detail::sha1(bytes));
 }
 
 Source::Source(std::string_view text) : code(text) {

@@ -5,8 +5,8 @@
 #include <fmt/format.h>
 
 #include "common/access.hpp"
-#include "common/sha.hpp"
 #include "flotilla/detail/hex.hpp"
+#include "flotilla/detail/sha.hpp"
 #include "redis/resp/text.hpp"
 #include "redis/table/call.hpp"
 #include "redis/table/catalogue.hpp"
@@ -19,7 +19,7 @@ namespace {
 constexpr std::uint64_t steps_per_name = 256;
 
 std::string password_hash(std::string_view password) {
-  return detail::hex_of(sha256(password));
+  return detail::hex_of(detail::sha256(password));
 }
 
 bool is_one_word(std::string_view text) {

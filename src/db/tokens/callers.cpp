@@ -11,8 +11,8 @@
 #include "client/token_text.hpp"
 #include "flotilla/db.hpp"
 #include "flotilla/detail/applied_time.hpp"
+#include "flotilla/detail/sha.hpp"
 #include "flotilla/model/tokens.hpp"
-#include "net/tls/secrets.hpp"
 #include "state/access/sign_in_rows.hpp"
 #include "state/txn/txn_state.hpp"
 
@@ -56,7 +56,7 @@ FoundHolder holder_of_token(const SharedTime& time, const ReadTxn& txn, std::str
 FoundHolder holder_of_sign_in(const SharedTime& time, const ReadTxn& txn, const client::SignInText& text) {
   if (text.end <= time_for_reads(time, txn).earliest) return fail(state::expired_sign_in());
   const std::string name = state::caller_name(text.issuer, text.user);
-  const std::string hash = net::sha256(text.digits);
+  const std::string hash = detail::sha256(text.digits);
   const std::uint64_t id = Decoder(hash).u64();
   const auto stored = state::decode_sign_in(txn.table(state::tokens_table).get(state::sign_in_key(name, id)));
   if (!stored || stored->hash != hash || stored->end != text.end) return std::nullopt;
@@ -71,7 +71,7 @@ FoundHolder holder_of(DB& db, std::string_view token) {
   if (!txn) return fail(txn.error());
   const SharedTime time = detail::agreed_time_of(db);
   FoundHolder found =
-      name ? holder_of_token(time, *txn, *name, net::sha256(token)) : holder_of_sign_in(time, *txn, *text);
+      name ? holder_of_token(time, *txn, *name, detail::sha256(token)) : holder_of_sign_in(time, *txn, *text);
   if (txn->error()) return fail(*txn->error());
   if (!found || !*found) return found;
   return detail::Callers::token_of(**found, *txn).map([&](const state::StoredToken&) { return **found; });
@@ -135,9 +135,9 @@ std::string detail::Callers::own_request_id(const Caller& caller, const std::str
   const bool fits = caller.name().size() + 1 + id.size() <= state::request_id_bytes_max;
   if (state::CallerParts::of(caller.name()).user) {
     const std::string whole = fmt::format("{}\t{}", caller.name(), id);  // a user's name may contain `/`, but no tab
-    return fits ? whole : ":" + net::sha256(whole);
+    return fits ? whole : ":" + detail::sha256(whole);
   }
-  return fmt::format("{}{}{}", caller.name(), fits ? '/' : '#', fits ? id : net::sha256(id));
+  return fmt::format("{}{}{}", caller.name(), fits ? '/' : '#', fits ? id : detail::sha256(id));
 }
 
 void model::authenticate_token(DB& db, std::string_view token, CompletionOf<Caller> done) {

@@ -14,7 +14,7 @@
 #include "client/token_text.hpp"
 #include "db/tokens/callers.hpp"
 #include "flotilla/client.hpp"
-#include "net/tls/secrets.hpp"
+#include "flotilla/detail/sha.hpp"
 #include "state/access/sign_in_rows.hpp"
 #include "state/txn/table_access.hpp"
 
@@ -69,7 +69,7 @@ template <class Database>
 Result<void> end_sign_in_on(Database& database, std::string_view token) {
   const auto text = client::SignInText::parse(token);
   if (!text) return fail(no_sign_in());
-  const std::string hash = net::sha256(text->digits);
+  const std::string hash = detail::sha256(text->digits);
   return change_sign_ins(database, state::sign_out_args({text->issuer, text->user}, Decoder(hash).u64()));
 }
 
@@ -79,7 +79,7 @@ namespace detail {
 
 SignInCall SignInCall::issue(const model::Issuer& issuer, std::string_view user, std::chrono::milliseconds lifetime) {
   const std::string secret = client::new_token_digits();
-  return {state::sign_in_args(issuer.name, user, net::sha256(secret), lifetime, issuer.rights), secret};
+  return {state::sign_in_args(issuer.name, user, detail::sha256(secret), lifetime, issuer.rights), secret};
 }
 
 SignInCall SignInCall::end(std::string_view issuer, std::string_view user) {

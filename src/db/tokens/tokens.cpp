@@ -10,8 +10,8 @@
 #include "base/declarations.hpp"
 #include "client/token_text.hpp"
 #include "flotilla/client.hpp"
+#include "flotilla/detail/sha.hpp"
 #include "flotilla/encoding.hpp"
-#include "net/tls/secrets.hpp"
 #include "state/access/token_rows.hpp"
 
 namespace flotilla {
@@ -103,7 +103,7 @@ template <class Database>
 Result<std::string> create_on(Database& database, std::string_view name, const model::Rights& rights,
                               std::optional<std::chrono::milliseconds> lifetime = {}) {
   std::string token = client::new_token(name);
-  const auto args = state::creation_args(name, net::sha256(token), rights, lifetime);
+  const auto args = state::creation_args(name, detail::sha256(token), rights, lifetime);
   const bool is_1_2 = lifetime || state::needs_1_2(rights);
   return (is_1_2 ? change_tokens_1_2(database, args) : change_tokens(database, args)).map([&] { return token; });
 }
@@ -111,7 +111,7 @@ Result<std::string> create_on(Database& database, std::string_view name, const m
 template <class Database>
 Result<std::string> rotate_on(Database& database, std::string_view name, const model::Rotation& rotation) {
   std::string token = client::new_token(name);
-  return change_tokens_1_2(database, state::rotation_args(name, net::sha256(token), rotation)).map([&] {
+  return change_tokens_1_2(database, state::rotation_args(name, detail::sha256(token), rotation)).map([&] {
     return token;
   });
 }

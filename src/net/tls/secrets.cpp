@@ -3,7 +3,6 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <array>
 #include <cctype>
 #include <condition_variable>
 #include <fstream>
@@ -13,7 +12,6 @@
 #include <tuple>
 
 #include <fmt/format.h>
-#include <openssl/evp.h>
 #include <openssl/rand.h>
 
 #include "base/assert.hpp"
@@ -21,6 +19,7 @@
 #include "base/log_sink.hpp"
 #include "base/shortage.hpp"
 #include "flotilla/detail/hex.hpp"
+#include "flotilla/detail/sha.hpp"
 #include "flotilla/detail/thread.hpp"
 #include "flotilla/detail/unicode.hpp"
 #include "flotilla/detail/value_text.hpp"
@@ -35,7 +34,7 @@ constexpr std::string_view name_salt = "flotilla: name of a secret";
 
 std::string name_of(const std::string& key) {
   const std::string input = std::string(name_salt) + key;
-  return detail::hex_of(sha256(input).substr(0, name_bytes));
+  return detail::hex_of(detail::sha256(input).substr(0, name_bytes));
 }
 
 /// Reading a pipe or a device might never end.
@@ -170,13 +169,6 @@ Result<Secrets> parse_secrets(std::string_view text) {
   }
   if (secrets->empty()) return fail(Errc::invalid_argument, "it has no secret");
   return Secrets(std::move(secrets));
-}
-
-std::string sha256(std::string_view bytes) {
-  std::array<unsigned char, EVP_MAX_MD_SIZE> hash{};
-  unsigned size = 0;
-  FLOTILLA_ASSERT(EVP_Digest(bytes.data(), bytes.size(), hash.data(), &size, EVP_sha256(), nullptr) == 1);
-  return {reinterpret_cast<const char*>(hash.data()), size};
 }
 
 std::string new_secret() {

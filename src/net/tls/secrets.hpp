@@ -33,7 +33,6 @@ using Secrets = std::shared_ptr<const std::vector<Secret>>;
 Result<Secrets> parse_secrets(std::string_view text);
 /// A new random secret as a line of text.
 std::string new_secret();
-std::string sha256(std::string_view bytes);
 
 struct Credentials {
   Secrets secrets;                             ///< nullptr: none

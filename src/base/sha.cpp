@@ -1,18 +1,15 @@
-// Hashes that commands store, so they must work on every member. OpenSSL's newer functions depend on the host: they fail if
+// Commands store these hashes, so they must work on every member. OpenSSL's newer functions depend on the host: they fail if
 // its configuration lacks a provider, and crash once the process has begun to exit. These older ones only compute.
-#pragma once
-
-#include <string>
-#include <string_view>
+#include "flotilla/detail/sha.hpp"
 
 #include <openssl/sha.h>
 
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 
-namespace flotilla {
+namespace flotilla::detail {
 
-inline std::string sha1(std::string_view bytes) {
+std::string sha1(std::string_view bytes) {
   std::string hash(SHA_DIGEST_LENGTH, '\0');
   SHA_CTX state;
   SHA1_Init(&state);
@@ -21,7 +18,7 @@ inline std::string sha1(std::string_view bytes) {
   return hash;
 }
 
-inline std::string sha256(std::string_view bytes) {
+std::string sha256(std::string_view bytes) {
   std::string hash(SHA256_DIGEST_LENGTH, '\0');
   SHA256_CTX state;
   SHA256_Init(&state);
@@ -30,6 +27,6 @@ inline std::string sha256(std::string_view bytes) {
   return hash;
 }
 
-}  // namespace flotilla
+}  // namespace flotilla::detail
 
 #pragma GCC diagnostic pop
