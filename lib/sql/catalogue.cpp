@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "flotilla/detail/reading.hpp"
+#include "flotilla/detail/value_text.hpp"
 #include "flotilla/selection.hpp"
 
 namespace flotilla::sql {
@@ -39,14 +40,14 @@ void disambiguate_names(std::vector<CatalogueEntry>& all) {
                           "sqlite_schema", "sqlite_temp_master", "sqlite_temp_schema"})
     uses[own].declared = 1;
   for (const CatalogueEntry& entry : all) {
-    Uses& same = uses[folded_name(entry.name)];
+    Uses& same = uses[detail::in_lowercase(entry.name)];
     ++(entry.kind == Relation::Kind::plain ? same.plain : same.declared);
   }
   for (CatalogueEntry& entry : all) {
     const std::string name = entry.name;
-    Uses& same = uses[folded_name(name)];
+    Uses& same = uses[detail::in_lowercase(name)];
     if (same.declared + (entry.kind == Relation::Kind::plain ? same.plain : 0) == 1) continue;
-    while (uses.contains(folded_name(entry.name))) entry.name = name + "#" + std::to_string(++same.numbered);
+    while (uses.contains(detail::in_lowercase(entry.name))) entry.name = name + "#" + std::to_string(++same.numbered);
   }
 }
 

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <sqlite3.h>
 
+#include "flotilla/detail/value_text.hpp"
 #include "sql/functions.hpp"
 #include "sql/session.hpp"
 #include "sql/tokens.hpp"
@@ -32,10 +33,10 @@ void check_action(int action, const char* first, const char* second, bool is_rew
   constexpr std::string_view listings = "The tables flotilla_tables and flotilla_columns describe the database";
   if (action == SQLITE_FUNCTION) {
     if (!(is_rewritten && std::string_view(second).starts_with(internal_prefix)) &&
-        !is_among(folded_name(second), allowed_functions))
+        !is_among(detail::in_lowercase(second), allowed_functions))
       refuse(fmt::format("the function {}() is not allowed", second));
   } else if (action == SQLITE_READ) {
-    const std::string table = folded_name(first);
+    const std::string table = detail::in_lowercase(first);
     if (table == "sqlite_master" || table == "sqlite_schema")
       refuse(fmt::format("there is no {}. {}", table, listings));
   } else if (action != SQLITE_SELECT && action != SQLITE_RECURSIVE) {

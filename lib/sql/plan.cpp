@@ -13,6 +13,7 @@
 #include <fmt/ranges.h>
 #include <sqlite3.h>
 
+#include "flotilla/detail/value_text.hpp"
 #include "sql/notation.hpp"
 
 namespace flotilla::sql {
@@ -61,7 +62,7 @@ std::vector<Constraint> usable_constraints(const Relation& relation, const Notat
     if (tests_null && !column.may_be_null()) continue;
     // An optional floating-point number has two keys for NULL.
     if (matches_null && column.is_optional && column.kind == Column::Kind::real) continue;
-    const std::string collation = tests_null ? "" : folded_name(sqlite3_vtab_collation(&info, at));
+    const std::string collation = tests_null ? "" : detail::in_lowercase(sqlite3_vtab_collation(&info, at));
     // Keys are sorted in the column's own collation, so a range in any other one cannot use them.
     const bool is_own = tests_null || collation == (column.notation ? column.notation->name() : "binary");
     const Notation* const lenient = lenient_notation(collation, column, collations);

@@ -5,6 +5,7 @@
 #include <stdexcept>
 
 #include "flotilla/detail/reading.hpp"
+#include "flotilla/detail/value_text.hpp"
 
 namespace flotilla::sql {
 namespace {
@@ -49,7 +50,7 @@ Relation finished(Relation relation) {
   std::set<std::string> taken;
   for (Column& column : relation.columns) {
     if (column.is_hidden) column.name = relation.columns[column.cell].stored_number()->name;
-    while (!taken.insert(folded_name(column.name)).second) column.name += '_';
+    while (!taken.insert(detail::in_lowercase(column.name)).second) column.name += '_';
   }
   if (relation.kind != Relation::Kind::index) extend_by_key(*relation.paths.emplace(relation.paths.begin()), relation);
   for (std::size_t cell = 0; cell < relation.cells; ++cell) {
@@ -210,11 +211,6 @@ std::string_view Relation::converted(std::uint32_t tag, std::string_view stored,
   if (format == tags.size()) throw std::runtime_error("it is stored in a layout that this program does not declare");
   while (++format < tags.size()) stored = storage = declared->formats[format].convert(stored);
   return stored;
-}
-
-std::string folded_name(std::string name) {
-  for (char& letter : name) letter = letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
-  return name;
 }
 
 }  // namespace flotilla::sql

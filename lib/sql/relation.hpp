@@ -72,7 +72,4 @@ struct Relation {
   std::vector<std::size_t> null_markers = {};
 };
 
-/// SQLite ignores the case of ASCII letters in names.
-std::string folded_name(std::string name);
-
 }  // namespace flotilla::sql

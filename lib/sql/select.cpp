@@ -6,6 +6,7 @@
 #include <sqlite3.h>
 
 #include "encoding/typed_value.hpp"
+#include "flotilla/detail/value_text.hpp"
 #include "flotilla/model/decimal.hpp"
 #include "sql/engine.hpp"
 #include "sql/number.hpp"
@@ -19,7 +20,9 @@ std::vector<int> positions_of(const Record& type, const std::vector<std::string>
                        type.columns().size()));
   std::vector<int> positions;
   for (const Column& field : type.columns()) {
-    const auto is_it = [&](const std::string& name) { return folded_name(name) == folded_name(field.name); };
+    const auto is_it = [&](const std::string& name) {
+      return detail::in_lowercase(name) == detail::in_lowercase(field.name);
+    };
     if (type.has_names() && std::ranges::count_if(columns, is_it) != 1) {
       refuse(fmt::format(
           "the field {0} needs exactly one column of its name, but the statement has: {1}. Name one with AS {0}",

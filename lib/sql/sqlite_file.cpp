@@ -174,7 +174,7 @@ class FileOfSqlite final : public detail::SqliteFile {
       for (std::size_t at = 0; is_new && at < part.columns.size(); ++at) {
         const std::string& type = part.types.value().at(at);
         FileColumn& column = table.columns.emplace_back(FileColumn{part.columns[at], type.substr(0, type.find(' '))});
-        while (!taken.insert(folded_name(column.name)).second) column.name += '_';
+        while (!taken.insert(detail::in_lowercase(column.name)).second) column.name += '_';
       }
       if (is_new) execute_text(table.definition(table.name));
       for (const std::vector<Value>& row : part.rows) {

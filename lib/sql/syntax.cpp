@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/value_text.hpp"
 #include "sql/relation.hpp"
 
 namespace flotilla::sql::syntax {
@@ -75,7 +76,7 @@ class Parser {
   bool is_at_windows() const { return token().is("window") && token(2).is("as"); }
   std::string name() {
     if (!is_at_name()) refuse_token();
-    return folded_name(next().text);
+    return detail::in_lowercase(next().text);
   }
   std::vector<std::string> names() {
     std::vector<std::string> all;

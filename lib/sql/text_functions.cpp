@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "encoding/time_text.hpp"
+#include "flotilla/detail/value_text.hpp"
 #include "sql/callbacks.hpp"
 #include "sql/functions.hpp"
 #include "sql/notation.hpp"
@@ -110,7 +111,7 @@ void give_only_number(sqlite3_context* to, Arguments arguments) {
 }  // namespace
 
 bool is_time_modifier(std::string_view text, int sqlite_version) {
-  const std::string word = folded_name(std::string(text));
+  const std::string word = detail::in_lowercase(text);
   if (is_among(word, "auto julianday localtime unixepoch utc") || word == "start of day" || word == "start of month" ||
       word == "start of year")
     return true;

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "flotilla/detail/unicode.hpp"
+#include "flotilla/detail/value_text.hpp"
 #include "sql/relation.hpp"
 
 namespace flotilla::sql {
@@ -91,7 +92,7 @@ std::vector<Token> tokens_of(std::string_view wording) {
     Token& token = tokens.emplace_back(
         Token{kind, has_quotes ? unquoted(rest.substr(0, size)) : std::string(rest.substr(0, size)), at, at + size});
     if (has_quotes || kind == Token::Kind::blob) token.is_unfinished = lacks_closing_quote(rest.substr(0, size));
-    if (kind == Token::Kind::word || kind == Token::Kind::quoted_name) token.text = folded_name(token.text);
+    if (kind == Token::Kind::word || kind == Token::Kind::quoted_name) token.text = detail::in_lowercase(token.text);
     if (kind == Token::Kind::parameter &&
         (rest[0] != '?' || !detail::integer_of(token.text.substr(1), token.parameter)))
       token.parameter = rest[0] == '?' ? parameters + 1 : named.emplace(token.text, parameters + 1).first->second;

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/value_text.hpp"
 #include "sql/notation.hpp"
 #include "sql/typer.hpp"
 
@@ -186,7 +187,7 @@ void Typer::add_sources(std::span<const syntax::TableReference> tables, Scope& s
   const std::size_t left = scope.sources.size();
   for (const syntax::TableReference& table : tables) {
     const std::size_t right = scope.sources.size();
-    Source source{table.alias ? folded_name(tokens_[*table.alias].text) : table.name, {}, &table};
+    Source source{table.alias ? detail::in_lowercase(tokens_[*table.alias].text) : table.name, {}, &table};
     if (!table.nested.empty()) {
       add_sources(table.nested, scope, joins);
       for (Source& inner : std::span(scope.sources).subspan(right)) inner.group_name = source.name;
@@ -200,7 +201,8 @@ void Typer::add_sources(std::span<const syntax::TableReference> tables, Scope& s
         source.relation = known->second;
         Fields& fields = table_fields_[source.relation];
         for (const Column& own : std::span(source.relation->columns).subspan(fields.size())) {
-          fields.push_back({.name = folded_name(own.name), .type = Type::of_column(own), .is_hidden = own.is_hidden});
+          fields.push_back(
+              {.name = detail::in_lowercase(own.name), .type = Type::of_column(own), .is_hidden = own.is_hidden});
           fields.back().type.relation = source.relation;
         }
         source.fields = fields;
@@ -314,7 +316,7 @@ void Typer::add_results(const syntax::Core& own, Scope& scope) {
       const std::string name = own.is_values ? fmt::format("column{}", results.size() + 1)
                                : named->kind == Expression::Kind::column
                                    ? named->name
-                                   : folded_name(std::string(rewrite_.source(result.expression->span)));
+                                   : detail::in_lowercase(rewrite_.source(result.expression->span));
       Operand operand = open(*result.expression, scope);
       if (depth_ > 1 || !operand.type.is_stored_decimal()) finish(operand);
       results.push_back({.name = result.name.value_or(name),

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/value_text.hpp"
 #include "sql/typer.hpp"
 
 namespace flotilla::sql {
@@ -206,7 +207,7 @@ Type Typer::time_function(const std::string& name, std::span<Operand> arguments)
       if (has_seconds || is_constant) wrap(arguments[at], "flotilla_within_second(");
     } else if (type.literal) {
       if (!is_time_modifier(*type.literal, context_.sqlite_version)) note(modifier_mistake(*type.literal));
-      has_fraction = has_fraction || folded_name(*type.literal).starts_with("subsec");
+      has_fraction = has_fraction || detail::in_lowercase(*type.literal).starts_with("subsec");
     } else {
       wrap(arguments[at], "flotilla_modifier(");
     }

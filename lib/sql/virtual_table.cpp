@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 #include <sqlite3.h>
 
+#include "flotilla/detail/value_text.hpp"
 #include "flotilla/model/decimal.hpp"
 #include "sql/notation.hpp"
 #include "sql/session.hpp"
@@ -91,7 +92,7 @@ int connect_table(sqlite3* connection, void* given, int, const char* const*, sql
     std::unique_ptr<VirtualTable> table(
         new VirtualTable{{}, source.session, source.entry.make(source.session.run->txn)});
     declare(connection, source.session, table->relation);
-    source.session.relations[folded_name(source.entry.name)] = &table->relation;
+    source.session.relations[detail::in_lowercase(source.entry.name)] = &table->relation;
     *made = table.release();
   });
 }

@@ -11,19 +11,22 @@
 
 namespace flotilla {
 
+/// Returns the size of the control character with which `text` begins, or 0. Those from U+0080 to U+009F have two bytes.
+/// Requires: it is not empty.
+inline std::size_t control_bytes(std::string_view text) {
+  if (static_cast<unsigned char>(text[0]) < ' ' || text[0] == '\x7f') return 1;
+  return text[0] == '\xc2' && text.size() > 1 && (text[1] & 0xe0) == 0x80 ? 2 : 0;
+}
+
 /// Returns `text` with control characters as \x0a, so that none of them can forge a line or change a terminal.
 inline std::string printable(std::string_view text) {
   std::string printed;
   printed.reserve(text.size());
-  for (const char byte : text) {
-    if (static_cast<unsigned char>(byte) < ' ' || byte == '\x7f') {
-      printed += fmt::format("\\x{:02x}", static_cast<unsigned char>(byte));
-    } else if (printed.ends_with('\xc2') && static_cast<unsigned char>(byte) < 0xa0 && (byte & 0x80) != 0) {
-      printed.pop_back();  // U+0080 to U+009F are control characters, too
-      printed += fmt::format("\\xc2\\x{:02x}", static_cast<unsigned char>(byte));
-    } else {
-      printed.push_back(byte);
-    }
+  while (!text.empty()) {
+    const std::string_view control = text.substr(0, control_bytes(text));
+    for (const char byte : control) printed += fmt::format("\\x{:02x}", static_cast<unsigned char>(byte));
+    if (control.empty()) printed += text[0];
+    text.remove_prefix(control.empty() ? 1 : control.size());
   }
   return printed;
 }

@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 #include <openssl/evp.h>
 
+#include "base/printable.hpp"
+
 namespace flotilla::encoding {
 namespace {
 
@@ -110,7 +112,7 @@ std::string json_text(std::string_view text) {
   while (!text.empty()) {
     const std::size_t size = detail::character_bytes(text);
     const std::string_view character = text.substr(0, std::max<std::size_t>(size, 1));
-    if (size == 0 || (character >= "\x7f" && character < "\xc2\xa0")) {
+    if (size == 0 || control_bytes(character) > 0) {
       quoted += fmt::format("\\u{:04x}", static_cast<unsigned char>(character.back()));
     } else {
       append_escaped(quoted, character);

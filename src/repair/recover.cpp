@@ -26,10 +26,6 @@
 namespace flotilla::repair {
 namespace {
 
-std::string hex(const ClusterId& id) {
-  return fmt::format("{:016x}{:016x}", id.high, id.low);
-}
-
 /// Whether a recovery of this directory was interrupted, and nothing else is wrong with it.
 bool is_interrupted(const Examination& found) {
   return found.problems.size() == 1 && found.problems.front().part == "recovery";
@@ -400,7 +396,7 @@ Result<void> recover(const datadir::Surroundings& surroundings, const std::vecto
     return made;
   const std::string decision = fmt::format(
       "`flotilla recover` made this member the only voter of a new cluster, after entry {} (term {}) of cluster {}\n",
-      found.last->index.value, found.last->term.value, hex(found.identity->cluster_id));
+      found.last->index.value, found.last->term.value, found.identity->cluster_id.text());
   if (auto kept = datadir::write_recovered(files, found.directory, decision); !kept) return kept;
   // The operator may have just moved the directory to this machine.
   if (auto synced = datadir::sync_inherited_files(files, found.directory); !synced) return synced;

@@ -33,6 +33,10 @@ TEST_CASE("base64 pads only its end, also for a value of many megabytes") {
   CHECK(is_right);
 }
 
+TEST_CASE("a terminal gets line ends and tabs, but no other control character") {
+  CHECK(without_controls("a\tb\r\n\xc2\xa3\n\r\x1b\x7f\xc2\x9b") == "a\tb\r\n\xc2\xa3\n\\u000d\\u001b\\u007f\\u009b");
+}
+
 TEST_CASE("--key-type reads and writes the keys of a typed table") {
   const KeyType type = KeyType::parse("string,i8,u64,string").value();
   const auto key =

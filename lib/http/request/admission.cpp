@@ -1,11 +1,11 @@
 #include "http/request/admission.hpp"
 
 #include <algorithm>
-#include <cctype>
 
 #include <arpa/inet.h>
 
 #include <fmt/format.h>
+#include <boost/beast/core/string.hpp>
 
 #include "common/access.hpp"
 #include "flotilla/model/tokens.hpp"
@@ -17,9 +17,7 @@ namespace {
 
 /// Compares without regard to case.
 bool is_same_word(std::string_view left, std::string_view right) {
-  return left.size() == right.size() && std::equal(left.begin(), left.end(), right.begin(), [](char one, char other) {
-           return std::tolower(static_cast<unsigned char>(one)) == std::tolower(static_cast<unsigned char>(other));
-         });
+  return boost::beast::iequals({left.data(), left.size()}, {right.data(), right.size()});
 }
 
 std::string_view field_of(const beast::request_header<>& request, beast::field name) {

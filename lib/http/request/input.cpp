@@ -131,8 +131,7 @@ Result<std::vector<MemberInfo>> parse_members(std::string_view body) {
 }
 
 std::string id_of(const FeedPosition& position) {
-  return fmt::format("{:016x}{:016x}-{}-{:x}", position.cluster_id.high, position.cluster_id.low, position.index.value,
-                     position.digest);
+  return fmt::format("{}-{}-{:x}", position.cluster_id.text(), position.index.value, position.digest);
 }
 
 std::optional<FeedPosition> parse_id(std::string_view id) {
@@ -144,8 +143,9 @@ std::optional<FeedPosition> parse_id(std::string_view id) {
     return read.ec == std::errc() ? read.ptr : nullptr;
   };
   const char* const begin = id.data();
-  if (number(begin, begin + 16, position.cluster_id.high, 16) != begin + 16) return std::nullopt;
-  if (number(begin + 16, begin + 32, position.cluster_id.low, 16) != begin + 32) return std::nullopt;
+  const auto cluster_id = ClusterId::parse(id.substr(0, 32));
+  if (!cluster_id) return std::nullopt;
+  position.cluster_id = *cluster_id;
   const char* const index_end = number(begin + 33, end, position.index.value, 10);
   if (index_end == nullptr || index_end == end || *index_end != '-') return std::nullopt;
   if (number(index_end + 1, end, position.digest, 16) != end) return std::nullopt;

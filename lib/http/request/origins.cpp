@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/value_text.hpp"
 #include "http/request/text.hpp"
 
 namespace flotilla::http {
@@ -28,8 +29,7 @@ Result<std::string> normal_origin(std::string_view text) {
                             "https://shop.example.com, without a path or a `*`",
                             json(text)));
   };
-  std::string lower(text.ends_with('/') ? text.substr(0, text.size() - 1) : text);
-  for (char& letter : lower) letter = letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
+  const std::string lower = detail::in_lowercase(text.ends_with('/') ? text.substr(0, text.size() - 1) : text);
   const std::size_t slashes = lower.find("://");
   if (slashes == std::string::npos) return wrong();
   const std::string_view scheme = std::string_view(lower).substr(0, slashes);

@@ -204,6 +204,14 @@ Elements::Walk random_element(Space& space, const Elements& elements, std::strin
   return at.valid() && at.name().starts_with(prefix) ? std::move(at) : elements.seek(prefix);
 }
 
+void remove_elements(Call& call, Type type, std::string_view event) {
+  Elements elements = call.open(call.key(), type);
+  std::int64_t removed = 0;
+  for (std::size_t i = 1; i < call.args.size(); ++i) removed += elements.remove(hashed_name(call.args[i])) ? 1 : 0;
+  elements.save(event);
+  call.out.integer(removed);
+}
+
 void random_elements(Call& call, const Elements& elements, std::string_view prefix, std::uint64_t size,
                      std::int64_t count, bool pairs, const std::function<void(const Elements::Walk&)>& write) {
   const auto begin = [&](std::uint64_t number) { pairs ? call.out.pairs(number) : call.out.array(number); };

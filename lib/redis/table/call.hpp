@@ -177,6 +177,8 @@ struct ScanOptions {
 ScanOptions scan_options(const Call& call, std::size_t first, bool has_type);
 /// Answers HSCAN, SSCAN and ZSCAN for names that are hashed, and begin with `prefix`.
 void scan_elements(Call& call, const Elements& elements, std::string_view prefix, bool with_values);
+/// Answers HDEL and SREM.
+void remove_elements(Call& call, Type type, std::string_view event);
 /// Reads `numkeys key...`. Returns the number, and the position after the keys.
 std::pair<std::size_t, std::size_t> counted_keys(const Call& call, std::size_t position,
                                                  std::string_view too_many = syntax_error);

@@ -58,11 +58,7 @@ void get_all(Call& call, bool fields, bool values) {
 }
 
 void remove(Call& call) {
-  Elements hash = call.open(call.key(), Type::hash);
-  std::int64_t removed = 0;
-  for (std::size_t i = 1; i < call.args.size(); ++i) removed += hash.remove(hashed_name(call.args[i])) ? 1 : 0;
-  hash.save("hdel");
-  call.out.integer(removed);
+  remove_elements(call, Type::hash, "hdel");
 }
 
 void add_integer(Call& call) {

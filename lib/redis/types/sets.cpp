@@ -35,11 +35,7 @@ void add(Call& call) {
 }
 
 void remove(Call& call) {
-  Elements set = call.open(call.key(), Type::set);
-  std::int64_t removed = 0;
-  for (std::size_t i = 1; i < call.args.size(); ++i) removed += set.remove(hashed_name(call.args[i])) ? 1 : 0;
-  set.save("srem");
-  call.out.integer(removed);
+  remove_elements(call, Type::set, "srem");
 }
 
 void move(Call& call) {

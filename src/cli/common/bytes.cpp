@@ -10,26 +10,25 @@
 namespace flotilla::cli {
 
 std::string text_or_escaped(std::string_view bytes) {
-  const auto is_ascii_control = [](unsigned char byte) {
-    return (byte < ' ' && byte != '\n' && byte != '\t') || byte == 0x7f;
-  };
-  const auto is_other_control = [](unsigned char first, unsigned char second) {
-    return first == 0xc2 && second < 0xa0;
-  };
-  const bool has_control = std::ranges::any_of(bytes, is_ascii_control) ||
-                           std::ranges::adjacent_find(bytes, is_other_control) != bytes.end();
+  bool has_control = false;
+  for (std::size_t at = 0; at < bytes.size() && !has_control; ++at)
+    has_control = control_bytes(bytes.substr(at)) > 0 && bytes[at] != '\n' && bytes[at] != '\t';
   if (!has_control && is_utf8(bytes)) return std::string(bytes);
   const std::string quoted = in_quotes(bytes, std::string_view::npos);
   return quoted.substr(1, quoted.size() - 2);
 }
 
-std::string without_controls(std::string_view json) {
+std::string without_controls(std::string_view text) {
   std::string safe;
-  for (const char byte : json) {
-    const auto code = static_cast<unsigned char>(byte);
-    const bool ends_pair = safe.ends_with('\xc2') && code < 0xa0;
-    if (ends_pair) safe.pop_back();
-    safe += ends_pair || code == 0x7f ? fmt::format("\\u{:04x}", code) : std::string(1, byte);
+  while (!text.empty()) {
+    const bool is_harmless = text[0] == '\n' || text[0] == '\t' || text.starts_with("\r\n");
+    const std::size_t size = is_harmless ? 0 : control_bytes(text);
+    if (size == 0) {
+      safe += text[0];
+    } else {
+      safe += fmt::format("\\u{:04x}", static_cast<unsigned char>(text[size - 1]));
+    }
+    text.remove_prefix(std::max<std::size_t>(size, 1));
   }
   return safe;
 }

@@ -18,8 +18,9 @@ inline constexpr std::size_t shown_bytes_max = 100;
 /// Returns a text as it is, and other bytes as \xHH.
 std::string text_or_escaped(std::string_view bytes);
 
-/// Escapes U+007F to U+009F. JSON allows them in a string, but a terminal may act on them.
-std::string without_controls(std::string_view json);
+/// Escapes all control characters except line ends and tabs, as JSON does. A terminal may act even on those that JSON
+/// allows in a string.
+std::string without_controls(std::string_view text);
 
 /// Whether this program has a typed command with this label.
 bool is_typed(const Commands& commands, std::string_view label);

@@ -17,13 +17,6 @@ std::string_view name_of(TableKind kind) {
 
 }  // namespace
 
-std::string hex(NodeId id) {
-  return fmt::format("{:016x}", id.value);
-}
-std::string hex(ClusterId id) {
-  return fmt::format("{:016x}{:016x}", id.high, id.low);
-}
-
 std::string size_of(std::uint64_t bytes) {
   if (bytes < 1u << 20) return fmt::format("{} KiB", bytes >> 10);
   const auto mebibytes = static_cast<double>(bytes >> 20);
@@ -88,7 +81,7 @@ std::string object(std::initializer_list<std::pair<std::string_view, std::string
 std::string json(const state::Content& content) {
   const auto member = [](const MemberInfo& one) {
     return object(
-        {{"node_id", json_text(hex(one.id))}, {"address", json_text(one.address)}, {"voter", json(one.voter)}});
+        {{"node_id", json_text(to_string(one.id))}, {"address", json_text(one.address)}, {"voter", json(one.voter)}});
   };
   const auto table = [](const state::Content::Table& one) {
     return object({{"name", json_text(one.name)}, {"kind", json_text(name_of(one.kind))}, {"pairs", json(one.pairs)}});
@@ -113,7 +106,7 @@ std::string step_text(const Status::Step& step) {
 }
 
 void add_member(Lines& lines, const MemberInfo& member) {
-  lines.add("member", "{} {} {}", hex(member.id), member.voter ? "voter  " : "learner",
+  lines.add("member", "{} {} {}", to_string(member.id), member.voter ? "voter  " : "learner",
             member.address.empty() ? "without a port" : member.address);
 }
 

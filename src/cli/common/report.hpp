@@ -21,8 +21,6 @@
 
 namespace flotilla::cli {
 
-std::string hex(NodeId id);
-std::string hex(ClusterId id);
 std::string size_of(std::uint64_t bytes);
 /// Returns a duration with its unit, such as "1.9 ms", "41 s" or "6 d 2 h".
 std::string duration_text(std::chrono::nanoseconds duration);

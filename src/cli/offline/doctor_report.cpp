@@ -20,8 +20,8 @@ namespace {
 using cli::json;  // the functions below would hide it
 
 std::string json(const datadir::Identity& identity) {
-  return object({{"cluster_id", identity.cluster_id ? json_text(hex(identity.cluster_id)) : "null"},
-                 {"node_id", json_text(hex(identity.node_id))},
+  return object({{"cluster_id", identity.cluster_id ? json_text(identity.cluster_id.text()) : "null"},
+                 {"node_id", json_text(to_string(identity.node_id))},
                  {"incarnation", json(identity.incarnation)}});
 }
 
@@ -37,7 +37,7 @@ std::string json(const log::Log::Recovered& log, const std::optional<repair::Exa
                  {"last_index", json(log.last_index.value)},
                  {"last_term", json(log.last_term.value)},
                  {"term", json(log.hard_state.term.value)},
-                 {"vote", vote ? json_text(hex(vote)) : "null"},
+                 {"vote", vote ? json_text(to_string(vote)) : "null"},
                  {"commit_index", json(log.commit_index.value)},
                  {"blocks", json(log.blocks)},
                  {"torn_tail", or_null(torn_tail, [](const auto& tail) {
@@ -165,8 +165,8 @@ std::string doctor_text(const repair::Examination& found) {
   if (const std::string foreign = found.identity ? files::find_foreign_file(found.directory) : ""; !foreign.empty())
     lines.add("owner", "{}", foreign);
   if (found.identity) {
-    lines.add("member id", "{}, incarnation {}", hex(found.identity->node_id), found.identity->incarnation);
-    lines.add("cluster id", "{}", found.identity->cluster_id ? hex(found.identity->cluster_id) : "none yet");
+    lines.add("member id", "{}, incarnation {}", to_string(found.identity->node_id), found.identity->incarnation);
+    lines.add("cluster id", "{}", found.identity->cluster_id ? found.identity->cluster_id.text() : "none yet");
   }
   if (const auto archive = NamedArchive::of(found.directory)) lines.add("archive", "{}", archive->path);
   add_log_lines(lines, found);

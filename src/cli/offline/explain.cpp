@@ -128,7 +128,9 @@ int run_explain(const ExplainWords& words, const Commands& commands) {
       add_command(lines, *explained, is_typed(commands, explained->command), bytes_max);
       break;
     case Explanation::Kind::configuration: lines.add("kind", "a change of the members, which are now:"); break;
-    case Explanation::Kind::session: lines.add("kind", "the member {} has started", hex(explained->member)); break;
+    case Explanation::Kind::session:
+      lines.add("kind", "the member {} has started", to_string(explained->member));
+      break;
     case Explanation::Kind::empty: lines.add("kind", "an empty entry; it changes no data"); break;
   }
   for (const MemberInfo& member : explained->members) add_member(lines, member);

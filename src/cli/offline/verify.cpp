@@ -52,7 +52,7 @@ int run_verify(VerifyWords& words) {
     print(stdout, object({{"file", json_text(path.string())},
                           {"sound", json(true)},
                           {"problem", "null"},
-                          {"cluster_id", json_text(hex(backup->cluster_id))},
+                          {"cluster_id", json_text(backup->cluster_id.text())},
                           {"time", json(backup->time)},
                           {"bytes", json(backup->bytes)},
                           {"content", json(*content)}}) +
@@ -62,7 +62,7 @@ int run_verify(VerifyWords& words) {
   Lines lines;
   lines.add("backup", "{}, {}", path.string(),
             size_of(backup->bytes + content->pages.value().bytes));  // with the last page
-  lines.add("cluster id", "{}", hex(backup->cluster_id));
+  lines.add("cluster id", "{}", backup->cluster_id.text());
   lines.add("time", "{}", time_text(backup->time));
   add_content(lines, *content);
   lines.add("verdict", "sound");

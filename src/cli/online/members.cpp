@@ -49,7 +49,7 @@ constexpr seconds unavailable_max{20};
 constexpr std::chrono::hours change_timeout{24};
 
 std::string name_of(const MemberInfo& member) {
-  return fmt::format("{} ({})", member.address, hex(member.id));
+  return fmt::format("{} ({})", member.address, to_string(member.id));
 }
 
 /// Asks all members, and fails if no change can succeed now.
@@ -151,7 +151,7 @@ int run_members(const MemberWords& words) {
   Table table({{"member"}, {"id"}, {"role"}});
   for (const MemberHealth& one : health.members) {
     const bool leads = health.leader && health.leader->id == one.info.id;
-    table.add({one.info.address, hex(one.info.id),
+    table.add({one.info.address, to_string(one.info.id),
                leads              ? "leader"
                : one.info.voter   ? "voter"
                : one.info.joining ? "joining"

@@ -86,7 +86,8 @@ std::string Quorum::text() const {
 Result<MemberHealth> find_member(const Health& health, const std::string& name) {
   std::vector<MemberHealth> found;
   for (const MemberHealth& one : health.members) {
-    if (one.info.address == name || (name.size() >= 4 && hex(one.info.id).starts_with(name))) found.push_back(one);
+    if (one.info.address == name || (name.size() >= 4 && to_string(one.info.id).starts_with(name)))
+      found.push_back(one);
   }
   // While a member gets its data back, its lost self has the same address.
   const bool is_unknown = found.empty();

@@ -128,7 +128,7 @@ class RowExport {
   }
 
   Result<void> flush() {
-    file_.is_terminal() ? void(text_ = for_terminal(text_)) : progress_.show(rows_);
+    file_.is_terminal() ? void(text_ = without_controls(text_)) : progress_.show(rows_);
     return file_.write(text_).map([this] { text_.clear(); });
   }
 

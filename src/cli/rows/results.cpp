@@ -61,16 +61,6 @@ ResultCell cell_of(const sql::Value& value, std::string_view type) {
 
 }  // namespace
 
-std::string for_terminal(std::string_view text) {
-  std::string shown;
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    const auto byte = static_cast<unsigned char>(text[at]);
-    const bool is_harmless = byte >= ' ' || byte == '\n' || byte == '\t' || text.substr(at).starts_with("\r\n");
-    shown += is_harmless ? std::string(1, text[at]) : fmt::format("\\u{:04x}", byte);
-  }
-  return without_controls(shown);
-}
-
 Result<Index> read_result(Client& client, const WantedResult& wanted,
                           const std::function<Result<void>(const sql::DescribedRows&)>& take) {
   const auto decode_part = [&](std::string_view bytes) -> Result<void> {
@@ -106,7 +96,7 @@ Result<std::string> write_result(Client& client, const WantedResult& wanted, con
     }
     rows += part.rows.size();
     if (!file.is_terminal()) progress.show(rows);
-    return file.write(file.is_terminal() ? for_terminal(text) : text);
+    return file.write(file.is_terminal() ? without_controls(text) : text);
   });
   if (!index && writer) return fail(index.error().errc(), index.error().message() + "\nThe result is not complete.");
   return index.map(

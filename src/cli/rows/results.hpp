@@ -26,7 +26,4 @@ Result<Index> read_result(Client& client, const WantedResult& wanted,
 Result<std::string> write_result(Client& client, const WantedResult& wanted, const detail::rows::Writing& how,
                                  const OpenFile& file);
 
-/// Escapes all control characters except line ends and tabs.
-std::string for_terminal(std::string_view text);
-
 }  // namespace flotilla::cli
