@@ -44,7 +44,8 @@ declare -A below=(
   [src/member/requests]='driver apply leader' [src/member/faults]='driver apply report cluster storage leader requests'
   [src/state/values]='' [src/state/access]=values [src/state/lmdb]='' [src/state/pairs]='lmdb' [src/state/buffer]='lmdb pairs'
   [src/state/rows]='values lmdb pairs' [src/state/copies]='values lmdb rows'
-  [src/state/runs]='lmdb pairs' [src/state/txn]='values access lmdb pairs buffer runs rows copies' [src/state/apply]='values lmdb pairs rows copies txn tables'
+  [src/state/runs]='lmdb pairs' [src/state/txn]='values access lmdb pairs buffer runs rows copies' [src/state/apply]='values lmdb pairs rows copies txn tables earlier'
+  [src/state/earlier]='values access rows txn'
   [src/state/checkpoints]='values lmdb rows copies txn' [src/state/schema]='values txn'
   [src/state/compatibility]='values rows txn schema' [src/state/tables]='values access runs txn schema compatibility'
   [src/state/migration]='values access lmdb runs txn schema compatibility tables'
@@ -69,7 +70,7 @@ declare -A home=(
   ['boost/']='src/ include/flotilla/asio.hpp examples/web.cpp lib/http/ lib/redis/types/payload.cpp lib/redis/resp/sum.cpp'
   ['http/']='lib/http/'
   ['nlohmann']='src/encoding/'
-  ['msgpack']='src/encoding/encoding.cpp include/flotilla/deprecated.hpp'
+  ['msgpack']='src/encoding/encoding.cpp'
   ['fmt/']='src/ examples/ lib/'
   ['xxh']='src/ lib/redis/'
   ['lua\.h']='lib/redis/lua/'
@@ -91,6 +92,7 @@ check() {
   check_writes
   check_inner_folders
   check_messages
+  check_releases
   local folder files file line number text target
   for folder in include/flotilla lib examples src/base src/encoding src/files src/raft src/log src/state src/convert src/journal src/net src/services src/client src/datadir src/repair src/member src/db src/cli src/testing; do
     [ -d "$root/$folder" ] || continue
@@ -156,6 +158,15 @@ check_messages() {
     cut -d : -f 1,2)
 }
 
+# Code elsewhere asks state::EntryRules what to do, and never which release has written something.
+check_releases() {
+  local place names='\w_(0_1|1_[0-9x])\b|(release|version) 1\.[0-9]|FLOTILLA_VERSION *[<>]|rules_version *([<>!=]=|[<>])|has_strict_wrapper'
+  local homes='^(src/(convert|state/earlier)/|src/raft/entry.hpp|src/state/values/payload\.|include/flotilla/rules_of_0_1)'
+  while IFS= read -r place; do
+    breach "$place: what concerns an earlier release belongs to src/state/earlier or src/convert"
+  done < <(cd "$root" && grep -rnE --include='*.[ch]pp' "^([^/]|/[^/])*($names)" include lib src | cut -d : -f 1,2 | grep -vE "$homes")
+}
+
 # LMDB's own writes can fail on a sound database (src/state/lmdb/writes.hpp).
 check_writes() {
   local line
@@ -199,6 +210,9 @@ self_test() {
     'src/db/queries/a.cpp|#include "db/clients/client_flow.hpp"'
     'lib/d.cpp|#include "http/request/text.hpp"'
     'lib/c.cpp|return error.message().find("is full") != npos;'
+    'src/state/c.cpp|if (entry.rules_version == 0) return;'
+    'src/db/a.cpp|if (voters.all_run_1_3()) return;'
+    'lib/e.cpp|return fail("this needs release 1.2");'
     'lib/a.cpp|#include "state/store.hpp"'
     'lib/b.cpp|std::thread([] {}).detach();'
     'src/net/c.cpp|auto result = std::async(work);'

@@ -61,8 +61,6 @@ def plan(file: str, database: CompilationDatabase, alone: str) -> Run:
     flags = [f"-I{ROOT / folder}" for folder in ("include", "lib", "src", "tests")]
     if is_header(file):  # a header declares names for others to use
         options.append("--checks=-misc-unused-using-decls,-misc-unused-alias-decls")
-    elif file.startswith("tests/formats/0.1.0/"):
-        flags += ["-UFLOTILLA_API", "-DFLOTILLA_API=0"]
     # For a file that the build does not compile, libclang borrows the same command as clang-tidy.
     commands = [list(one.arguments) for one in database.getCompileCommands(str(ROOT / file))]
     return Run(file, options, flags, commands, bool(re.match(alone, file)))

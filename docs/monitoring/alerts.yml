@@ -51,7 +51,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped, or exports no verdict."
-          description: Check that it runs release 1.3 or later, and that the token of Prometheus is valid.
+          description: Check that the token of Prometheus is valid.
       - alert: FlotillaBackupOld
         # Members take a backup every day, unless you have changed journal_backup_interval.
         expr: min by (job) (flotilla_backup_age_seconds) > 2 * 24 * 3600

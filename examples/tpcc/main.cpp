@@ -43,21 +43,21 @@ struct Settings {
   tpcc::Scale scale;
   std::chrono::seconds time;
   int in_flight;
-  std::uint32_t rows_per_second;
+  flotilla::model::Pace rows_per_second;
   std::chrono::milliseconds pause;
 };
 
 std::atomic<bool> stopping = false;
 
 Settings settings_of(tpcc::Flags flags) {
-  const auto usual_pace = static_cast<int>(flotilla::model::MigrateOptions::adaptive);
+  const int pace = flags.number("--rows-per-second", 0, 0);
   Settings settings{
       {.data_dir = flags.text("--data"), .listen = flags.text("--listen"), .cluster = flags.texts("--cluster")},
       flags.number("--month", 1, 1, 2) == 1 ? tpcc::month_one_program() : tpcc::month_two_program(),
       flags.scale(),
       std::chrono::seconds(flags.number("--seconds", 10, 0)),
       flags.number("--in-flight", 64, 1, 1000),
-      static_cast<std::uint32_t>(flags.number("--rows-per-second", usual_pace)),
+      pace == 0 ? flotilla::model::MigrateOptions::adaptive : static_cast<std::uint32_t>(pace),
       std::chrono::milliseconds(flags.number("--pause", 0, 0))};
   flags.expect_no_more();
   settings.options.command_timeout = 3s;  // the last member of a cluster waits this long before it can end
@@ -74,7 +74,7 @@ void must(const Result<void>& done) {
 }
 
 /// Tries until all voters run this month's program, and then until the steps are done.
-Result<void> migrate(flotilla::DB& db, std::uint32_t rows_per_second) {
+Result<void> migrate(flotilla::DB& db, flotilla::model::Pace rows_per_second) {
   const auto show = [](const flotilla::Status::Step& step) {
     say(step.description() + ": " + std::to_string(step.rows_done) + " of " + std::to_string(step.rows_total));
   };

@@ -1,4 +1,4 @@
-// The options and the results of queries. model/query.hpp gives them their public names, and explains them.
+// The options and the results of queries. model/query.hpp explains them.
 #pragma once
 
 #include <chrono>
@@ -19,7 +19,7 @@ namespace flotilla {
 enum class Consistency : std::uint8_t;  // db.hpp
 }
 
-namespace flotilla::detail {
+namespace flotilla::model {
 
 struct QueryOptions {
   /// Default: local on a DB or with `at_least`; otherwise linearizable. For a live query, it applies to the first result.
@@ -33,14 +33,13 @@ struct QueryOptions {
   Caller caller = {};
 };
 
-template <class R>
-struct AnswerOf {
+template <class R = Bytes>
+struct Answer {
   R value;
   Index index;  ///< the query saw all log entries up to this one
 };
-using AnswerCompletion = CompletionOf<AnswerOf<Bytes>>;
 template <class R>
-using AnswerHandler = std::function<void(const Result<AnswerOf<R>>&)>;
+using AnswerHandler = std::function<void(const Result<Answer<R>>&)>;
 
 /// A live query, which ends when this object is destroyed. Move-only.
 class [[nodiscard]] LiveQuery {
@@ -79,6 +78,12 @@ template <class Signature>
 class Query;
 template <class R>
 struct QueryCall;
+
+}  // namespace flotilla::model
+
+namespace flotilla::detail {
+
+using AnswerCompletion = CompletionOf<model::Answer<Bytes>>;
 
 /// asio.hpp specialises this for all queries.
 template <class Call>

@@ -280,9 +280,10 @@ struct detail::AsyncResult<CallOf<R>> {
 
 /// Implements DB::async_query().
 template <class R>
-struct detail::AsyncQuery<detail::QueryCall<R>> {
+struct detail::AsyncQuery<model::QueryCall<R>> {
   template <class Database, class Token>
-  static auto start(TypedCalls<Database>& db, QueryCall<R> call, Token&& token, const QueryOptions& options) {
+  static auto start(TypedCalls<Database>& db, model::QueryCall<R> call, Token&& token,
+                    const model::QueryOptions& options) {
     return initiate<Result<R>>(
         [&db, call = std::move(call), options](auto done) { db.query(call, std::move(done), options); },
         std::forward<Token>(token));

@@ -1,4 +1,4 @@
-// On whose behalf a call runs. model/tokens.hpp gives these classes their public names, and explains them.
+// On whose behalf a call runs. model/tokens.hpp explains these classes.
 #pragma once
 
 #include <cstdint>
@@ -10,9 +10,12 @@
 
 namespace flotilla {
 class ReadTxn;
+namespace detail {
+struct Callers;
 }
+}  // namespace flotilla
 
-namespace flotilla::detail {
+namespace flotilla::model {
 
 /// An action for which a named token needs permission. model::Rights says which ones a token has.
 struct Permission {
@@ -45,7 +48,7 @@ class Caller {
   [[nodiscard]] Result<void> check(const ReadTxn& txn, const Permission& wanted) const;
 
  private:
-  friend struct Callers;
+  friend struct detail::Callers;
   struct Token {
     std::string name;
     std::uint64_t id = 0;  ///< distinguishes it from earlier and later tokens of this name
@@ -55,4 +58,4 @@ class Caller {
   std::shared_ptr<const Token> token_;
 };
 
-}  // namespace flotilla::detail
+}  // namespace flotilla::model

@@ -192,16 +192,17 @@ class Client : public TypedCalls<Client> {
   /// Returns the names of all tables.
   [[nodiscard]] Result<std::vector<std::string>> tables(Consistency consistency = Consistency::linearizable,
                                                         CallOptions call = CallOptions());
-  /// Run a query on the member, as DB::query() does. A member of version 1.0 answers with version_unsupported.
-  [[nodiscard]] Result<Answer<Bytes>> query(std::string_view name, const std::vector<Bytes>& args,
-                                            const QueryOptions& options = {});
-  void query(std::string_view name, const std::vector<Bytes>& args, CompletionOf<Answer<Bytes>> done,
-             const QueryOptions& options = {});
+  /// Run a query on the member, as DB::query() does.
+  [[nodiscard]] Result<model::Answer<Bytes>> query(std::string_view name, const std::vector<Bytes>& args,
+                                                   const model::QueryOptions& options = {});
+  void query(std::string_view name, const std::vector<Bytes>& args, CompletionOf<model::Answer<Bytes>> done,
+             const model::QueryOptions& options = {});
   /// Follows a query, as DB::live_query() does. If the member is lost, the query continues on another one, and its results stay in
   /// log order. The handler shares its thread with those of subscribe(). If a member lacks the query, the handler gets that
   /// error, and the client tries the others. A refused token ends the query. LiveQuery::connected() tells if no member answers.
-  [[nodiscard]] Result<LiveQuery> live_query(std::string_view name, std::vector<Bytes> args,
-                                             AnswerHandler<Bytes> handler, const QueryOptions& options = {});
+  [[nodiscard]] Result<model::LiveQuery> live_query(std::string_view name, std::vector<Bytes> args,
+                                                    model::AnswerHandler<Bytes> handler,
+                                                    const model::QueryOptions& options = {});
   /// Calls `handler` with the changes that commands make, as DB::subscribe() does. The subscription can use any member,
   /// and continues on another one if the current member is lost. The handler runs on a thread of the client. If it
   /// throws, the subscription continues with a reset. This call does not wait for a member; see

@@ -28,12 +28,12 @@
 #include <utility>
 #include <vector>
 
-#include "flotilla/deprecated.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/types.hpp"
 
 namespace flotilla {
 
+class DB;
 class ReadTxn;
 class WriteTxn;
 // typed.hpp defines these.
@@ -46,12 +46,14 @@ class FutureOf;
 template <class K, class V>
 class TableOf;
 
-namespace detail {
-// detail/declaration.hpp defines these.
-struct Declarations;
-struct Needs;
+namespace model {
+struct Needs;  // model/needs.hpp
 template <class Signature>
 class Query;  // model/query.hpp
+}  // namespace model
+
+namespace detail {
+struct Declarations;  // detail/declaration.hpp
 
 template <class T>
 concept IsDeclaration = requires(const T& table) {
@@ -108,8 +110,12 @@ class Args {
 /// - It should be fast, because all later commands wait until it returns.
 using CommandFn = std::function<Result<Bytes>(WriteTxn&, const Args&)>;
 
-namespace detail {
+namespace model {
+/// The function of a query that takes and returns bytes.
 using QueryFn = std::function<Result<Bytes>(const ReadTxn&, const Args&)>;
+}  // namespace model
+
+namespace detail {
 /// The query that model::sql registers.
 inline constexpr std::string_view sql_query = "__sql";
 }  // namespace detail
@@ -167,13 +173,6 @@ class Commands {
   static constexpr std::size_t commands_max = 4096;
   static constexpr unsigned version_max = 65'535;
 
-  /// The same type as model::Query.
-  template <class Signature>
-  using Query = detail::Query<Signature>;
-  /// The function of a query that takes and returns bytes: `Result<Bytes>(const ReadTxn&, const Args&)`.
-  using QueryFn = detail::QueryFn;
-  /// What model::needs() returns.
-  using Needs = detail::Needs;
   /// Whether add() can register each T on its own, as it does a model::table(), a model::Sequence or model::tokens.
   template <class... T>
   static constexpr bool is_declaration = (detail::IsDeclaration<T> && ...);
@@ -189,13 +188,7 @@ class Commands {
   /// such as "@2". If the same version is registered twice, the last function is used. DB::open() logs a warning
   /// about it. To replace a standard command, add yours as version 2, because the log may have calls of version 1. If the
   /// name or the version is invalid, or if `run` is empty, DB::open() fails.
-#if !FLOTILLA_HAS_API_0
   Commands& add(std::string name, CommandFn run);
-#else
-  FLOTILLA_AS_IN_0_1 Commands& add(const std::string& name, CommandFn run) {
-    return add(detail::Api0::name_of(name), 1, detail::Api0::command(std::move(run)));
-  }
-#endif
   /// Registers one version of a command. Versions are numbered from 1 to version_max, and all take the same arguments.
   Commands& add(std::string name, unsigned version, CommandFn run);
   /// Registers a typed command (typed.hpp). `run` takes a WriteTxn& and the declared parameters, and returns the
@@ -231,14 +224,14 @@ class Commands {
     return *this;
   }
   /// Registers a version that the cluster uses only while indexes are ready and layouts have begun; see model::needs().
-  template <class Signature, class F, std::same_as<Needs> First, std::same_as<Needs>... More>
+  template <class Signature, class F, std::same_as<model::Needs> First, std::same_as<model::Needs>... More>
   Commands& add(const Command<Signature>& command, unsigned version, F run, const First& needs, const More&... more) {
     add(command, version, std::move(run));
     needs.add_to(*this, command.name(), version);
     (more.add_to(*this, command.name(), version), ...);
     return *this;
   }
-  template <class Signature, class F, std::same_as<Needs> First, std::same_as<Needs>... More>
+  template <class Signature, class F, std::same_as<model::Needs> First, std::same_as<model::Needs>... More>
   Commands& add_removing(const Command<Signature>& command, unsigned version, F run, const First& needs,
                          const More&... more) {
     add_removing(command, version, std::move(run));
@@ -247,25 +240,25 @@ class Commands {
     return *this;
   }
   /// Do the same for version 1.
-  template <class Signature, class F, std::same_as<Needs> First, std::same_as<Needs>... More>
+  template <class Signature, class F, std::same_as<model::Needs> First, std::same_as<model::Needs>... More>
   Commands& add(const Command<Signature>& command, F run, const First& needs, const More&... more) {
     return add(command, 1, std::move(run), needs, more...);
   }
-  template <class Signature, class F, std::same_as<Needs> First, std::same_as<Needs>... More>
+  template <class Signature, class F, std::same_as<model::Needs> First, std::same_as<model::Needs>... More>
   Commands& add_removing(const Command<Signature>& command, F run, const First& needs, const More&... more) {
     return add_removing(command, 1, std::move(run), needs, more...);
   }
   /// Registers a query (model/query.hpp). `run` takes a model::Reader and the declared parameters, and returns the declared result
   /// or a Result of it. Until it has what it `needs`, it fails with model::NotReady.
-  template <class Signature, class F, std::same_as<Needs>... All>
-  Commands& add(const Query<Signature>& query, F run, const All&... needs) {
-    QueryFn function = query.function(std::move(run));
+  template <class Signature, class F, std::same_as<model::Needs>... All>
+  Commands& add(const model::Query<Signature>& query, F run, const All&... needs) {
+    model::QueryFn function = query.function(std::move(run));
     (needs.guard(function), ...);
     return add_query(std::string(query.name()), std::move(function), query.types());
   }
   /// Registers a query that takes and returns bytes. Its name has 1 to 128 bytes, does not begin with "__", and may be
   /// that of a command too. DB::open() fails if two queries have the same name.
-  Commands& add_query(std::string name, QueryFn run, std::optional<CommandTypes> types = {});
+  Commands& add_query(std::string name, model::QueryFn run, std::optional<CommandTypes> types = {});
   /// Registers all commands, queries and tables of `other`. For versions in both, the function of `other` is used.
   Commands& add(const Commands& other);
 
@@ -305,14 +298,7 @@ class Commands {
   const std::map<std::string, Hint, std::less<>>& hints() const noexcept;
 
   /// Returns the function of one version, or nullptr. The pointer is valid until the registry changes.
-#if !FLOTILLA_HAS_API_0
   const CommandFn* find(std::string_view name, unsigned version = 1) const;
-#else
-  const CommandFn* find(std::string_view name, unsigned version) const;
-  const CommandFn* find(std::string_view name) const {
-    return find(detail::Api0::name_of(name), 1);
-  }
-#endif
   /// Returns whether a version was registered by add_removing().
   bool removes(std::string_view name, unsigned version = 1) const;
   /// Describes all commands, sorted by name. All versions of a command take the same arguments.
@@ -328,23 +314,10 @@ class Commands {
   using Versions = std::map<unsigned, Version>;
   /// Registers a version in the form in which all() returns it.
   Commands& insert(std::string name, unsigned version, Version added);
-#if !FLOTILLA_HAS_API_0
   /// Returns the versions of all commands, sorted by name.
-  const std::map<std::string, Versions, std::less<>>& all() const noexcept {
-    return commands_;
-  }
+  const std::map<std::string, Versions, std::less<>>& all() const noexcept { return commands_; }
   /// Returns what was registered more than once: "transfer" for version 1 of a command, "transfer@2" for version 2.
-  const std::vector<std::string>& replaced() const noexcept {
-    return replaced_;
-  }
-#else
-  FLOTILLA_AS_IN_0_1 const std::map<std::string, CommandFn, std::less<>>& all() const noexcept {
-    return firsts();
-  }
-  FLOTILLA_AS_IN_0_1 const std::set<std::string, std::less<>>& replaced() const noexcept {
-    return replaced_set();
-  }
-#endif
+  const std::vector<std::string>& replaced() const noexcept { return replaced_; }
   /// Checks what was registered, as DB::open() does. Error: invalid_argument, if a name, a version or a function is
   /// invalid, if there are more than commands_max versions, or if the declarations of tables contradict each other.
   [[nodiscard]] Result<void> check() const;
@@ -352,9 +325,6 @@ class Commands {
  private:
   friend struct detail::Declarations;
   const Version* version_of(std::string_view name, unsigned version) const;
-  // For FLOTILLA_API=0.
-  const std::map<std::string, CommandFn, std::less<>>& firsts() const noexcept;
-  const std::set<std::string, std::less<>>& replaced_set() const noexcept;
 
   std::map<std::string, Versions, std::less<>> commands_;
   std::vector<std::string> replaced_;

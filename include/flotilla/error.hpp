@@ -29,11 +29,11 @@
 #include <system_error>
 #include <utility>
 
-#include "flotilla/api.hpp"
+#include "flotilla/version.h"
 
 // Makes the compiler warn about every ignored Result, including one from a future or from the application's own
 // function. Newer versions of tl::expected do that by themselves.
-#if !defined(TL_EXPECTED_HPP) && !FLOTILLA_HAS_API_0
+#if !defined(TL_EXPECTED_HPP)
 namespace tl {
 template <class T, class E>
 class [[nodiscard]] expected;
@@ -144,9 +144,6 @@ enum class Errc {
   /// same program.
   diverged = 49,
 
-#if FLOTILLA_HAS_DEPRECATED
-  not_founded FLOTILLA_DEPRECATED("use Errc::not_bootstrapped") = not_bootstrapped,
-#endif
 };
 
 const std::error_category& category() noexcept;
@@ -241,14 +238,14 @@ template <class T>
 using Result = tl::expected<T, Error>;
 
 /// Makes an error to return from a function that returns a Result: `return fail(Errc::invalid_argument, "...");`.
-FLOTILLA_NODISCARD inline tl::unexpected<Error> fail(Errc code, std::string message) {
+[[nodiscard]] inline tl::unexpected<Error> fail(Errc code, std::string message) {
   return tl::unexpected<Error>(Error(code, std::move(message)));
 }
 /// For the library.
-FLOTILLA_NODISCARD inline tl::unexpected<Error> fail(Errc code, std::string message, detail::CauseSet causes) {
+[[nodiscard]] inline tl::unexpected<Error> fail(Errc code, std::string message, detail::CauseSet causes) {
   return tl::unexpected<Error>(Error(code, std::move(message), causes));
 }
-FLOTILLA_NODISCARD inline tl::unexpected<Error> fail(Error error) {
+[[nodiscard]] inline tl::unexpected<Error> fail(Error error) {
   return tl::unexpected<Error>(std::move(error));
 }
 

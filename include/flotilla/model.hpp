@@ -45,20 +45,9 @@
 #include "flotilla/model/table.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "flotilla/model/transactions.hpp"
-#include "flotilla/model/typed.hpp"
-
-namespace flotilla::detail {
-struct MigrateOptions;  // db.hpp
-}
+#include "flotilla/typed.hpp"
 
 namespace flotilla::model {
-
-using MigrateOptions = detail::MigrateOptions;
-/// selection.hpp describes these.
-template <class V>
-using Found = detail::Found<V>;
-template <class K, class V>
-using Page = detail::PageOf<std::pair<K, V>>;
 
 /// Compares each index and rule with what the functions of this program make from its rows. Reads all of them, in constant memory.
 /// Errors: diverged, and the message says what differs; version_unsupported, if the program does not fit the

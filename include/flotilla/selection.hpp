@@ -18,6 +18,11 @@
 #include "flotilla/types.hpp"
 
 namespace flotilla::detail {
+/// Throws model::Missing. `key` is encoded as a value. It is empty if a selection has no row.
+[[noreturn]] void throw_missing(std::string_view table, std::string_view key);
+}  // namespace flotilla::detail
+
+namespace flotilla::model {
 
 /// What a table throws if it refuses a read or a write. A command that does not catch it fails as if it had returned error().
 class Rejected : public std::runtime_error {
@@ -36,16 +41,13 @@ class Rejected : public std::runtime_error {
   bool may_quote_data_ = true;
 };
 
-/// Throws model::Missing. `key` is encoded as a value. It is empty if a selection has no row.
-[[noreturn]] void throw_missing(std::string_view table, std::string_view key);
-
 /// A row that may be missing. It is like a std::optional, but value() and `*` throw model::Missing if there is no row. A
 /// temporary one gives its row by value, so a loop over it cannot dangle.
 template <class V>
 class Found {
  public:
   explicit Found(V row) : row_(std::move(row)) {}
-  /// Makes a missing row. The arguments are kept for throw_missing().
+  /// Makes a missing row. The arguments are kept for the error.
   Found(std::string_view table, Bytes key) : table_(table), key_(std::move(key)) {}
 
   bool has_value() const noexcept { return row_.has_value(); }
@@ -54,11 +56,11 @@ class Found {
   operator std::optional<V>() && { return std::move(row_); }  // NOLINT
 
   const V& value() const& {
-    if (!row_) throw_missing(table_, key_);
+    if (!row_) detail::throw_missing(table_, key_);
     return *row_;
   }
   V value() && {
-    if (!row_) throw_missing(table_, key_);
+    if (!row_) detail::throw_missing(table_, key_);
     return std::move(*row_);
   }
   V value() const&& { return value(); }
@@ -89,6 +91,13 @@ struct PageOf {
   std::vector<Row> rows;
   Bytes next;  ///< pass this to page() to get the next rows, also in a later transaction; empty after the last page
 };
+/// The page of a table.
+template <class K, class V>
+using Page = PageOf<std::pair<K, V>>;
+
+}  // namespace flotilla::model
+
+namespace flotilla::detail {
 
 /// page() also takes a cursor in the text forms that JSON gives it. These two convert what page() takes and
 /// what it returns, so that no key is mistaken for such a text.
@@ -222,12 +231,12 @@ class Selection {
     return rest;
   }
 
-  Found<Pair> first() const {
+  model::Found<Pair> first() const {
     Pairs range = Bounds::copy(range_);
-    for (const KeyValue pair : range) return Found<Pair>(source_.row_of(pair));
+    for (const KeyValue pair : range) return model::Found<Pair>(source_.row_of(pair));
     return {source_.table_name(), {}};
   }
-  Found<Pair> last() const { return backward().first(); }
+  model::Found<Pair> last() const { return backward().first(); }
   bool empty() const {
     Pairs range = Bounds::copy(range_);
     return range.begin() == range.end();
@@ -236,10 +245,10 @@ class Selection {
   std::size_t count() const { return Bounds::count(Bounds::copy(range_)); }
   /// Returns at most `count` rows. `next` is PageOf::next of the page before. Outside a command, a declared table throws
   /// Rejected if that page belongs to another table, index or direction.
-  PageOf<Pair> page(std::size_t count, std::string_view next = {}) const {
+  model::PageOf<Pair> page(std::size_t count, std::string_view next = {}) const {
     Pairs range = Bounds::copy(range_);
     if (!next.empty()) Bounds::continue_at(range, source_.key_of_cursor(cursor_from_caller(next), range));
-    PageOf<Pair> result;
+    model::PageOf<Pair> result;
     for (const KeyValue pair : range) {
       if (result.rows.size() == count) {
         result.next = cursor_for_caller(Bytes(source_.cursor_of(Bounds::place_of(range, pair), range)));

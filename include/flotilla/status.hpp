@@ -18,7 +18,6 @@
 #include <string>
 #include <vector>
 
-#include "flotilla/deprecated.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/types.hpp"
 
@@ -252,8 +251,6 @@ struct Status {
 
   /// The part of the write buffer that waits to be stored in LMDB; see Options::write_buffer_bytes.
   std::uint64_t buffered_bytes = 0;
-  /// Only members of releases 1.1 and 1.2 set this. Later ones turn their write buffer on by themselves.
-  bool write_buffer_would_help = false;
 
   /// This member's part of the archive; see Options::journal_dir.
   struct Journal {
@@ -288,8 +285,7 @@ struct Status {
   std::uint64_t checks_done = 0;    ///< * complete background checks since the start; see Options::check_interval
   std::uint64_t checked_bytes = 0;  ///< * what these checks and the running one have read
 
-  /// The release of Flotilla that this member runs, as in FLOTILLA_VERSION_STRING. Members of 1.0 and 1.1 do not report
-  /// it, but a Client recognizes them and returns "1.0" or "1.1".
+  /// The release of Flotilla that this member runs, as in FLOTILLA_VERSION_STRING.
   std::string release;
 
   /// * Damage that the background check has found in the log. The member cannot start again until it has dropped that part.
@@ -298,8 +294,7 @@ struct Status {
   /// then compacts the file, unless it has just done so or lacks the space.
   bool fragmented = false;
 
-  /// Whether this member holds answers until a majority has computed the same writes; see Options::confirm_answers. That needs
-  /// release 1.3 on all voters.
+  /// Whether this member holds answers until a majority has computed the same writes; see Options::confirm_answers.
   bool confirms_answers = false;
   Index confirmed_index;  ///< * a majority of the voters has computed the same as this member up to here
   /// * Set while answers wait, because the members have computed different writes or cannot run a command. The message names the

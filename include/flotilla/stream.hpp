@@ -31,7 +31,6 @@
 #include <utility>
 
 #include "flotilla/completion.hpp"
-#include "flotilla/deprecated.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
 #include "flotilla/types.hpp"
@@ -97,8 +96,6 @@ class Stream {
   Address remote() const;
   /// False for a Stream that was default-constructed or moved from. It does not detect a broken or closed connection.
   bool valid() const noexcept { return impl_ != nullptr; }
-  /// The earlier name of valid().
-  bool connected() const noexcept { return valid(); }
 
   // For the library:
   explicit Stream(std::shared_ptr<detail::StreamImpl> impl);
@@ -121,13 +118,7 @@ class StreamListener {
   StreamListener& operator=(StreamListener&&) noexcept;
   ~StreamListener();
   /// Waits for the next stream, however long that takes. Error: closed, if this listener or the mux is closed.
-#if !FLOTILLA_HAS_API_0
   [[nodiscard]] Result<Stream> accept();
-#else
-  FLOTILLA_AS_IN_0_1 [[nodiscard]] Result<Stream> accept() {
-    return accept(std::chrono::hours(24));
-  }
-#endif
   /// Does the same, but fails with `timeout` after `deadline`.
   [[nodiscard]] Result<Stream> accept(std::chrono::milliseconds deadline);
   /// Ends the service. Streams that wait for accept() are closed. Closing again has no effect.
@@ -172,13 +163,7 @@ class StreamMux {
 
   /// Starts a thread and listens. Errors: address_in_use; invalid_argument, if the address is malformed or its host is
   /// unknown; io_error.
-#if !FLOTILLA_HAS_API_0
   [[nodiscard]] static Result<StreamMux> open(StreamMuxOptions options);
-#else
-  FLOTILLA_AS_IN_0_1 static Result<StreamMux> open(StreamMuxOptions options) {
-    return detail::Api0::open(std::move(options));
-  }
-#endif
   StreamMux(StreamMux&&) noexcept;
   StreamMux& operator=(StreamMux&&) noexcept;
   ~StreamMux();
@@ -188,20 +173,11 @@ class StreamMux {
   /// systemd. The new address offers all services of the port, including those of a database. So it needs a secret or
   /// Options::plain_text in the same cases as Options::listen. Errors: address_in_use, invalid_argument, io_error.
   [[nodiscard]] Result<void> also_listen(const Address& address);
-#if !FLOTILLA_HAS_API_0
   /// Registers a handler for a tag. Errors: invalid_argument, if the byte is not a tag, is reserved, or already has a
   /// service; closed.
   [[nodiscard]] Result<void> service(Tag tag, StreamHandler handler);
   /// Registers a handler for a protocol that begins with any byte of `first_bytes`. Errors: as for service().
   [[nodiscard]] Result<void> peeked_service(std::string_view first_bytes, StreamHandler handler);
-#else
-  FLOTILLA_AS_IN_0_1 Result<void> service(Tag tag, StreamHandler handler) {
-    return detail::Api0::service(*this, tag, std::move(handler));
-  }
-  FLOTILLA_AS_IN_0_1 Result<void> peeked_service(std::string_view first_bytes, StreamHandler handler) {
-    return detail::Api0::peeked_service(*this, first_bytes, std::move(handler));
-  }
-#endif
   /// Registers a handler for the connections that no other service claims: those that begin with a byte that a peeked
   /// service could claim, and those that send nothing within `classify_timeout`. It therefore suits protocols whose
   /// clients may be silent at first, such as Redis with pooled connections. Errors: as for service().
@@ -213,8 +189,7 @@ class StreamMux {
   void remove_service(Tag tag);
   /// Registers a tag, and returns a listener whose accept() returns the streams of this tag. At most `backlog` streams
   /// wait for accept(). Beyond this number, new ones are closed. Errors: as for service().
-  FLOTILLA_NODISCARD Result<StreamListener> listen(Tag tag, std::size_t backlog = backlog_default);
-#if !FLOTILLA_HAS_API_0
+  [[nodiscard]] Result<StreamListener> listen(Tag tag, std::size_t backlog = backlog_default);
   /// Connects to an address, which may be a "unix:PATH", and sends the tag. Blocks at most for `deadline`. Errors:
   /// timeout; not_found, if nothing listens at the address; io_error, with the operating system's reason; closed;
   /// would_deadlock, inside a handler or completion.
@@ -223,16 +198,6 @@ class StreamMux {
   /// Connects as dial() does, but returns immediately and passes the stream to `done`. The completion runs exactly
   /// once, on the thread that serves the stream.
   void async_dial(const Address& address, Tag tag, std::chrono::milliseconds deadline, CompletionOf<Stream> done);
-#else
-  FLOTILLA_AS_IN_0_1 [[nodiscard]] Result<Stream> dial(const Address& address, Tag tag,
-                                                       std::chrono::milliseconds deadline = std::chrono::seconds(5)) {
-    return detail::Api0::dial(*this, address, tag, deadline);
-  }
-  FLOTILLA_AS_IN_0_1 void async_dial(const Address& address, Tag tag, std::chrono::milliseconds deadline,
-                                     CompletionOf<Stream> done) {
-    detail::Api0::async_dial(*this, address, tag, deadline, std::move(done));
-  }
-#endif
 
   /// The address on which the mux listens, with the real port; empty if it can only dial.
   Address address() const;
@@ -243,9 +208,7 @@ class StreamMux {
 
   // For the library:
   explicit StreamMux(std::shared_ptr<detail::StreamMuxImpl> impl);
-  detail::StreamMuxImpl* impl() const noexcept {
-    return impl_.get();
-  }
+  detail::StreamMuxImpl* impl() const noexcept { return impl_.get(); }
 
  private:
   std::shared_ptr<detail::StreamMuxImpl> impl_;

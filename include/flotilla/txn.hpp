@@ -58,7 +58,6 @@
 #include <utility>
 #include <vector>
 
-#include "flotilla/deprecated.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/types.hpp"
 
@@ -81,11 +80,14 @@ enum class TableKind : std::uint8_t {
   sorted_duplicates,  ///< a sorted set of values per key
 };
 
+namespace model {
+class Reader;  // model/reader.hpp
+}
+
 namespace detail {
 class TxnState;      // src/state/txn/txn_state.hpp
 class ReadTxnState;  // a TxnState
 class CursorState;   // owns one LMDB cursor
-class Reader;        // model/reader.hpp
 struct Ranges;       // selection.hpp
 struct TableAccess;  // src/state/txn/table_access.hpp
 void release(ReadTxnState* state) noexcept;
@@ -123,13 +125,6 @@ constexpr LogTime add_safely(LogTime start, std::chrono::duration<Rep, Period> s
   return start + std::chrono::ceil<std::chrono::microseconds>(span);
 }
 
-/// A timer that has not run yet.
-struct Timer {
-  Bytes id;  ///< see WriteTxn::cancel()
-  LogTime time;
-  std::string command;
-  std::vector<Bytes> args;
-};
 }  // namespace detail
 
 template <class R>
@@ -337,7 +332,6 @@ class WriteResult : public Result<void> {
 /// then fails with command_failed, on every member.
 class WriteTable : public Table {
  public:
-#if !FLOTILLA_HAS_API_0
   /// Inserts the pair, or replaces the value of its key. With sorted duplicates, it adds the value to those of the key.
   WriteResult put(std::string_view key, std::string_view value);
   /// Inserts the pair unless the key exists; with sorted duplicates, unless the pair exists. Returns whether it
@@ -349,23 +343,6 @@ class WriteTable : public Table {
   bool remove(std::string_view key, std::string_view value);
   /// Removes all pairs. The empty table remains and still counts towards the limit of 1,000 tables.
   WriteResult clear();
-#else
-  FLOTILLA_AS_IN_0_1 Result<void> put(std::string_view key, std::string_view value) {
-    return detail::Api0::put(*this, key, value);
-  }
-  FLOTILLA_AS_IN_0_1 Result<bool> insert(std::string_view key, std::string_view value) {
-    return detail::Api0::insert(*this, key, value);
-  }
-  FLOTILLA_AS_IN_0_1 Result<bool> remove(std::string_view key) {
-    return detail::Api0::remove(*this, key);
-  }
-  FLOTILLA_AS_IN_0_1 Result<bool> remove(std::string_view key, std::string_view value) {
-    return detail::Api0::remove(*this, key, value);
-  }
-  FLOTILLA_AS_IN_0_1 Result<void> clear() {
-    return detail::Api0::clear(*this);
-  }
-#endif
 
  private:
   friend class WriteTxn;
@@ -448,7 +425,13 @@ class ReadTxn {
   TemporaryTable table(std::string_view name) const&&;
   /// Returns the names of all tables, in order.
   std::vector<std::string> tables() const;
-  using Timer = detail::Timer;
+  /// A timer that has not run yet.
+  struct Timer {
+    Bytes id;  ///< see WriteTxn::cancel()
+    LogTime time;
+    std::string command;
+    std::vector<Bytes> args;
+  };
   /// Returns the timers that have not run yet, the earliest first. For the next ones, pass the id of the last as `after`.
   std::vector<Timer> timers(std::size_t count_max = 1000, std::string_view after = {}) const;
   /// Returns the index of the newest log entry whose effects are visible.

@@ -31,8 +31,7 @@
 // A TableOf has no stored schema, and no indexes. model.hpp has tables with both.
 //
 // encoding.hpp lists the types allowed for parameters, results and rows, and keys.hpp lists those allowed for keys.
-#ifndef FLOTILLA_TYPED_HPP  // not `#pragma once`, because of the end of this file
-#define FLOTILLA_TYPED_HPP
+#pragma once
 
 #include <array>
 #include <chrono>
@@ -466,9 +465,9 @@ class RowsOf {
   }
   /// Returns whether the key is new. If the key exists, nothing changes.
   bool insert(const K& key, const V& value) {
-    return flag(writable().insert(encode_key(key), detail::encode_row_value(value)));
+    return writable().insert(encode_key(key), detail::encode_row_value(value));
   }
-  bool remove(const K& key) { return flag(writable().remove(encode_key(key))); }
+  bool remove(const K& key) { return writable().remove(encode_key(key)); }
   void clear() { static_cast<void>(writable().clear()); }
 
  private:
@@ -477,7 +476,6 @@ class RowsOf {
     if (!found) detail::throw_missing(name_, encode_value(key));
     return detail::decode_row_value<V>(*found);
   }
-  static bool flag(const Result<bool>& done) { return done.value(); }  // it is a Result only with FLOTILLA_API=0
   WriteTable& writable() {
     static_assert(std::is_same_v<Base, WriteTable>, "only a command can write: this table belongs to a ReadTxn");
     return static_cast<WriteTable&>(table_);
@@ -510,8 +508,7 @@ class TableOf {
 
   RowsOf<K, V, WriteTable> operator()(WriteTxn& txn) const { return RowsOf<K, V, WriteTable>(txn.table(name_), name_); }
   RowsOf<K, V, Table> operator()(const ReadTxn& txn) const { return RowsOf<K, V, Table>(txn.table(name_), name_); }
-  using Reader = detail::Reader;  ///< the same type as model::Reader
-  template <std::same_as<Reader> Txn>
+  template <std::same_as<model::Reader> Txn>
   RowsOf<K, V, Table> operator()(Txn txn) const {
     return RowsOf<K, V, Table>(txn.table(name_), name_);
   }
@@ -542,10 +539,3 @@ class TableOf {
 };
 
 }  // namespace flotilla
-
-#endif
-
-#ifndef FLOTILLA_WITHOUT_ADD_TYPED
-#define FLOTILLA_WANTS_ADD_TYPED
-#include "flotilla/deprecated.hpp"
-#endif

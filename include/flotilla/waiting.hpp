@@ -1,4 +1,4 @@
-// The options of DB::call_waiting(). Their public names are DB::WaitOptions and DB::Canceller.
+// The options of DB::call_waiting().
 #pragma once
 
 #include <chrono>
@@ -8,7 +8,7 @@
 
 #include "flotilla/caller.hpp"
 
-namespace flotilla::detail {
+namespace flotilla::model {
 
 /// Cancels the waiting calls that were given a copy of it, also later ones. Any thread may use it.
 class Canceller {
@@ -36,6 +36,10 @@ struct WaitOptions {
   /// See CallOptions::caller.
   Caller caller = {};
 };
+
+}  // namespace flotilla::model
+
+namespace flotilla::detail {
 
 /// asio.hpp specialises this for all calls.
 template <class Call>

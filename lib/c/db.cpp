@@ -24,7 +24,7 @@ Consistency consistency_of(int consistency) {
   return consistency == FLOTILLA_LOCAL ? Consistency::local : Consistency::linearizable;
 }
 
-detail::QueryOptions query_options(int consistency, std::int64_t timeout_ms) {
+model::QueryOptions query_options(int consistency, std::int64_t timeout_ms) {
   return {.consistency = consistency_of(consistency), .timeout = call_options(timeout_ms).timeout};
 }
 
@@ -143,7 +143,7 @@ int flotilla_query_async(flotilla_db* db, const char* name, const flotilla_bytes
                          int64_t timeout_ms, flotilla_done_fn done, void* context) {
   return guarded([&] {
     require(db, name, done);
-    const auto complete = [done, context](const Result<detail::AnswerOf<Bytes>>& answer) {
+    const auto complete = [done, context](const Result<model::Answer<Bytes>>& answer) {
       if (answer) return done(context, FLOTILLA_OK, bytes_of(answer->value));
       pass_error(done, context, answer.error());
     };

@@ -43,7 +43,7 @@ CommandFn command_of(flotilla_command_fn run, void* context, std::uint32_t flags
   };
 }
 
-detail::QueryFn query_of(flotilla_query_fn run, void* context, std::uint32_t flags) {
+model::QueryFn query_of(flotilla_query_fn run, void* context, std::uint32_t flags) {
   if (flags != 0 && flags != FLOTILLA_EXPLICIT_OUTCOME)
     throw std::invalid_argument("the only flag of a query is FLOTILLA_EXPLICIT_OUTCOME");
   return [run, context, flags](const ReadTxn& read, const Args& args) {

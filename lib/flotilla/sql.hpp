@@ -64,7 +64,7 @@ struct Limits {
 ///
 ///   Result<sql::Rows> found = client.query(sql::statement, "SELECT * FROM users WHERE age > ?", {17});
 inline constexpr model::Query<Rows(std::string, std::vector<Value>)> statement{"__sql"};
-/// The same query, for members from 1.3 on. Pass `true` after the parameters to get the types of the columns.
+/// The same query. Pass `true` after the parameters to get the types of the columns.
 inline constexpr model::Query<DescribedRows(std::string, std::vector<Value>, bool)> described_statement{"__sql"};
 
 /// Runs a statement whose columns are not known in advance. Like select(), it may read all tables, whoever the caller is.
@@ -162,7 +162,7 @@ sql::Value sql_parameter(const T& value) {
 }
 
 /// Reads the body of POST /sql. Error: invalid_argument.
-[[nodiscard]] Result<QueryCall<sql::DescribedRows>> sql_call_of_json(std::string_view body);
+[[nodiscard]] Result<model::QueryCall<sql::DescribedRows>> sql_call_of_json(std::string_view body);
 /// Returns the value that an argument of a command line stands for: a number, null, or a text with or without the quotes of JSON.
 sql::Value sql_value_of_word(std::string_view word);
 

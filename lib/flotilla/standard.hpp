@@ -61,22 +61,10 @@
 #include "flotilla/error.hpp"
 #include "flotilla/types.hpp"
 
-namespace flotilla::detail {
-// For FLOTILLA_API=0.
-Commands standard_commands_of_0_1();
-Result<bool> flag_of(Result<Bytes> result);
-}  // namespace flotilla::detail
-
 namespace flotilla {
 
 /// Returns the standard commands. Add your own commands to them, then pass them all to DB::open().
-#if !FLOTILLA_HAS_API_0
 Commands standard_commands();
-#else
-FLOTILLA_AS_IN_0_1 inline Commands standard_commands() {
-  return detail::standard_commands_of_0_1();
-}
-#endif
 
 /// What compare_and_swap did.
 struct Swap {
@@ -141,24 +129,13 @@ class [[nodiscard]] Changed : public Result<bool> {
 
   /// If this existed, `Result<bool> copy(changed)` would also hold whether the call succeeded, instead of its value.
   explicit operator bool() const = delete;
-#if FLOTILLA_HAS_DEPRECATED
-  FLOTILLA_DEPRECATED("this asks whether the call failed: write !has_value()") bool operator!() const {
-    return !has_value();
-  }
-#endif
 };
 
 /// Decode the results of standard commands that were called by DB::command(). decode_swap() is for compare_and_swap,
 /// decode_batch() for batches, and decode_flag() for the commands that return 0x01 or 0x00. If the call failed, they return its error. If the bytes
 /// are not such a result, for example because the application replaced the command, they return command_failed.
-#if !FLOTILLA_HAS_API_0
 Changed decode_flag(Result<Bytes> result);
-#else
-FLOTILLA_AS_IN_0_1 inline Result<bool> decode_flag(Result<Bytes> result) {
-  return detail::flag_of(std::move(result));
-}
-#endif
-FLOTILLA_NODISCARD Result<Swap> decode_swap(Result<Bytes> result);
+[[nodiscard]] Result<Swap> decode_swap(Result<Bytes> result);
 [[nodiscard]] Result<BatchResult> decode_batch(Result<Bytes> result);
 
 /// The standard commands as functions. Each blocks until the call has ended, at most until its deadline. Promises and
@@ -169,14 +146,13 @@ class StandardDB {
  public:
   explicit StandardDB(DB& db) : db_(db) {}
 
-  FLOTILLA_NODISCARD Result<void> put(std::string_view table, std::string_view key, std::string_view value,
-                                      CallOptions call = CallOptions());
+  [[nodiscard]] Result<void> put(std::string_view table, std::string_view key, std::string_view value,
+                                 CallOptions call = CallOptions());
   /// Replaces the value by `desired` if it is `expected`. If `expected` is std::nullopt, inserts `desired` if the key
   /// does not exist.
-  FLOTILLA_NODISCARD Result<Swap> compare_and_swap(std::string_view table, std::string_view key,
-                                                   std::optional<std::string_view> expected, std::string_view desired,
-                                                   CallOptions call = CallOptions());
-#if !FLOTILLA_HAS_API_0
+  [[nodiscard]] Result<Swap> compare_and_swap(std::string_view table, std::string_view key,
+                                              std::optional<std::string_view> expected, std::string_view desired,
+                                              CallOptions call = CallOptions());
   /// Inserts the value unless the key exists. Returns whether it inserted.
   Changed put_if_absent(std::string_view table, std::string_view key, std::string_view value,
                         CallOptions call = CallOptions());
@@ -185,28 +161,14 @@ class StandardDB {
                              CallOptions call = CallOptions());
   /// Removes the key. Returns whether it existed.
   Changed remove(std::string_view table, std::string_view key, CallOptions call = CallOptions());
-#else
-  FLOTILLA_AS_IN_0_1 Result<bool> put_if_absent(std::string_view table, std::string_view key, std::string_view value,
-                                                CallOptions call = CallOptions()) {
-    return decode_flag(db_.command("put_if_absent", {table, key, value}, std::move(call)).get());
-  }
-  FLOTILLA_AS_IN_0_1 Result<bool> compare_and_remove(std::string_view table, std::string_view key,
-                                                     std::string_view expected, CallOptions call = CallOptions()) {
-    return decode_flag(db_.command("compare_and_remove", {table, key, expected}, std::move(call)).get());
-  }
-  FLOTILLA_AS_IN_0_1 Result<bool> remove(std::string_view table, std::string_view key,
-                                         CallOptions call = CallOptions()) {
-    return decode_flag(db_.command("remove", {table, key}, std::move(call)).get());
-  }
-#endif
   [[nodiscard]] Result<BatchResult> batch(const Batch& steps, CallOptions call = CallOptions());
   /// Runs a command that changes nothing. When it returns, this member has applied every command that was reported
   /// successful on any member before the call.
-  FLOTILLA_NODISCARD Result<void> noop(CallOptions call = CallOptions());
+  [[nodiscard]] Result<void> noop(CallOptions call = CallOptions());
   /// See DB::get().
-  FLOTILLA_NODISCARD Result<std::optional<Bytes>> get(std::string_view table, std::string_view key,
-                                                      Consistency consistency = Consistency::local,
-                                                      CallOptions call = CallOptions());
+  [[nodiscard]] Result<std::optional<Bytes>> get(std::string_view table, std::string_view key,
+                                                 Consistency consistency = Consistency::local,
+                                                 CallOptions call = CallOptions());
 
  private:
   DB& db_;

@@ -223,8 +223,8 @@ Finding data_is_disputed(const Assessment& facts) {
     return Problem{
         "The members have different data, and no majority can decide which is right.",
         "Before you start, restart or empty any member, make the right one the leader with `flotilla transfer`. A "
-        "member that needs a snapshot gets the leader's data, and then helps to outvote the others. If all members "
-        "run release 1.3, `flotilla decide MEMBER` is enough."};
+        "member that needs a snapshot gets the leader's data, and then helps to outvote the others. You can also "
+        "run `flotilla decide MEMBER`."};
   }
   return std::nullopt;
 }

@@ -131,8 +131,7 @@ Finding judge_silent(const Assessment& facts, const MemberInfo& info) {
   }
   if (facts.follows_unseen_leader() && std::ranges::count(facts.best.unreachable, info.id) == 0) {
     return Problem{fmt::format("{} But {} is connected to it.", what, own_address(facts.best)),
-                   "It probably runs, so do not replace it. Ask from a machine that reaches it. Members of 1.0 cannot "
-                   "pass the question on."};
+                   "It probably runs, so do not replace it. Ask from a machine that reaches it."};
   }
   const bool shares_address = std::ranges::count(facts.best.members, info.address, &MemberInfo::address) > 1;
   const std::string name = shares_address ? fmt::format("{:016x}", info.id.value) : info.address;

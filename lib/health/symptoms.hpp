@@ -90,8 +90,7 @@ inline bool cannot_confirm(const Status& status) {
          has_hanging_command(status);
 }
 
-/// Says what this member must finish before it can stand in for another voter; empty if nothing. Members of 1.0 have no
-/// Status::not_ready, so this also uses what their leader knows. Requires: the member has answered.
+/// Says what this member must finish before it can stand in for another voter; empty if nothing. Its leader may know more than it does itself. Requires: the member has answered.
 inline std::string unfinished_work(const MemberHealth& member, const std::vector<MemberHealth>& members) {
   const Status& status = *member.status;
   if (!status.not_ready.empty()) return status.not_ready;

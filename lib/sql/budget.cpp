@@ -86,7 +86,7 @@ void Budget::note_exception() noexcept try {
   if (has_failed()) return;
   try {
     throw;
-  } catch (const detail::Rejected& rejected) {
+  } catch (const model::Rejected& rejected) {
     failure_ = rejected.error();
   } catch (const std::bad_alloc&) {
     throw;

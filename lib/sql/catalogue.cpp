@@ -97,7 +97,7 @@ CatalogueEntry listing(const char* name, const char* row_type, Describe* describ
       try {
         const Relation relation = entry.make(txn);
         if (!relation.may_be_dropped || !txn.table(relation.table).empty()) describe(txn, entry.name, relation, rows);
-      } catch (const detail::Rejected&) {
+      } catch (const model::Rejected&) {
         continue;  // it is not ready
       }
     }

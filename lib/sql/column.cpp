@@ -259,7 +259,7 @@ void refuse_long_value(std::string_view column) {
 }
 
 void refuse(const std::string& why) {
-  throw detail::Rejected(Errc::invalid_argument, why);
+  throw model::Rejected(Errc::invalid_argument, why);
 }
 
 }  // namespace flotilla::sql

@@ -125,7 +125,7 @@ inline constexpr const char* large_integer_form =
 /// Returns nullopt if the decimal has more than 15 significant digits.
 std::optional<double> real_of_units(std::int64_t units, int scale);
 
-/// Throws detail::Rejected with invalid_argument.
+/// Throws model::Rejected with invalid_argument.
 [[noreturn]] void refuse(const std::string& why);
 [[noreturn]] void refuse_long_value(std::string_view column);
 

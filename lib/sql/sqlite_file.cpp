@@ -193,7 +193,7 @@ class FileOfSqlite final : public detail::SqliteFile {
   static Result<void> attempt(const std::function<void()>& work) {
     try {
       return work(), Result<void>();
-    } catch (const detail::Rejected& rejected) {
+    } catch (const model::Rejected& rejected) {
       return fail(rejected.error());
     } catch (const std::exception& thrown) {
       return fail(Errc::io_error, fmt::format("the SQLite file cannot be written: {}", thrown.what()));

@@ -105,7 +105,7 @@ std::string sql::described_json(const DescribedRows& rows) {
                      sql_json_list(types, encoding::json_text), sql_json_list(rows.rows, json_of_row));
 }
 
-Result<detail::QueryCall<sql::DescribedRows>> detail::sql_call_of_json(std::string_view body) {
+Result<model::QueryCall<sql::DescribedRows>> detail::sql_call_of_json(std::string_view body) {
   const std::string form =
       R"(the body must be JSON such as {"sql": "SELECT * FROM users WHERE age > ?", "args": [17]})";
   const auto json = encoding::JsonView::parse(body);

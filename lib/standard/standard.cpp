@@ -12,6 +12,7 @@
 #include <fmt/format.h>
 
 #include "flotilla/detail/declaration.hpp"
+#include "flotilla/detail/entry_rules.hpp"
 #include "standard/etag.hpp"
 
 namespace flotilla {
@@ -28,7 +29,7 @@ Bytes flag(bool value) {
 
 /// The rows of the Redis server depend on each other, and some of them hold the permissions of its users.
 Result<void> check_changeable(std::string_view table) {
-  if (!table.starts_with("redis:") || detail::Api0::is_followed()) return {};  // 0.1.0 had no Redis server
+  if (!table.starts_with("redis:") || !detail::guards_redis_tables()) return {};
   return fail(
       Errc::invalid_argument,
       "tables that begin with \"redis:\" belong to the Redis server, so nothing was changed. Use Redis commands");
@@ -49,9 +50,8 @@ Result<Bytes> put(WriteTxn& txn, const Args& args) {
 
 Result<Bytes> put_if_absent(WriteTxn& txn, const Args& args) {
   if (auto ok = args.expect(3); !ok) return fail(ok.error());
-  // By the rules of 0.1.0, an exception would hide why the write is not allowed.
   WriteTable table = txn.table(args[0]);
-  return detail::Api0::insert(table, args[1], args[2]).map(flag);
+  return detail::insert_or_fail(table, args[1], args[2]).map(flag);
 }
 
 /// The arguments of cas and compare_and_swap. With three arguments, the key must not exist; with four, it must have a
@@ -236,21 +236,6 @@ Commands standard_commands() {
     commands.prefetch(name, name.ends_with("batch") ? name_batch_keys : name_one_key);
   }
   return commands;
-}
-
-Commands detail::standard_commands_of_0_1() {
-  const Commands standard = standard_commands();
-  Commands commands;
-  for (const auto& [name, versions] : standard.all()) {
-    Commands::Version first = versions.at(1);
-    if (!name.ends_with("batch")) first.run = Api0::command(std::move(first.run));  // 0.1.0 had no batches
-    commands.insert(name, 1, std::move(first)).prefetch(name, standard.hints().at(name));
-  }
-  return commands;
-}
-
-Result<bool> detail::flag_of(Result<Bytes> result) {
-  return decode_flag(std::move(result));
 }
 
 Changed decode_flag(Result<Bytes> result) {

@@ -55,9 +55,7 @@ std::string find_wrong(std::string_view name, unsigned version, const CommandFn&
 }  // namespace
 
 struct Commands::Rest {
-  std::string wrong;                                     ///< what is invalid; empty if nothing is
-  std::map<std::string, CommandFn, std::less<>> firsts;  ///< version 1 of each command
-  std::set<std::string, std::less<>> replaced;
+  std::string wrong;  ///< what is invalid; empty if nothing is
   detail::Declarations declarations;
   std::map<std::string, Hint, std::less<>> hints;
 };
@@ -104,11 +102,9 @@ Commands& Commands::insert(std::string name, unsigned version, Version added) {
   if (!rest_) rest_ = std::make_unique<Rest>();
   if (rest_->wrong.empty()) rest_->wrong = find_wrong(name, version, added.run);
   const auto at = commands_.try_emplace(std::move(name)).first;
-  if (version == 1) rest_->firsts.insert_or_assign(at->first, added.run);
   const bool is_new = at->second.insert_or_assign(version, std::move(added)).second;
   rest_->declarations.table_commands.erase(at->first);
-  if (!is_new && !is_hidden(*this, at->first))
-    rest_->replaced.insert(replaced_.emplace_back(command_label(at->first, version)));
+  if (!is_new && !is_hidden(*this, at->first)) replaced_.push_back(command_label(at->first, version));
   return *this;
 }
 
@@ -135,7 +131,7 @@ const std::map<std::string, Commands::Hint, std::less<>>& Commands::hints() cons
   return (rest_ ? *rest_ : none).hints;
 }
 
-Commands& Commands::add_query(std::string name, detail::QueryFn run, std::optional<CommandTypes> types) {
+Commands& Commands::add_query(std::string name, model::QueryFn run, std::optional<CommandTypes> types) {
   flotilla::add_query(
       detail::Declarations::to_change(*this), name,
       std::make_shared<const detail::QueryDeclaration>(detail::QueryDeclaration{std::move(run), std::move(types)}));
@@ -147,16 +143,6 @@ const Commands::Version* Commands::version_of(std::string_view name, unsigned ve
   if (versions == commands_.end()) return nullptr;
   const auto at = versions->second.find(version);
   return at == versions->second.end() ? nullptr : &at->second;
-}
-
-const std::map<std::string, CommandFn, std::less<>>& Commands::firsts() const noexcept {
-  static const Rest none;
-  return (rest_ ? *rest_ : none).firsts;
-}
-
-const std::set<std::string, std::less<>>& Commands::replaced_set() const noexcept {
-  static const Rest none;
-  return (rest_ ? *rest_ : none).replaced;
 }
 
 std::size_t Commands::size() const noexcept {

@@ -20,8 +20,4 @@ CommandLabel parse_label(std::string_view label) {
   return valid ? CommandLabel{label.substr(0, at), version} : CommandLabel{label, 1};
 }
 
-std::string name_from_0_1(std::string_view name) {
-  return std::string(name) + (parse_label(name).version == 1 ? "" : "@");
-}
-
 }  // namespace flotilla

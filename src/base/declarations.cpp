@@ -165,7 +165,7 @@ std::string find_wrong(const detail::Declarations& declarations) {
   for (const auto& [name, query] : declarations.queries) {
     if (!query->run) return fmt::format("the query {} has no function", in_quotes(name));
     const bool is_reserved =
-        name.starts_with("__") && name != sql_query && !(declarations.has_tokens && name == tokens_command);
+        name.starts_with("__") && name != sql_query && !(declarations.has_tokens && name == tokens_query);
     if (name.empty() || name.size() > Commands::name_bytes_max || is_reserved) {
       return fmt::format("a query is named {}, but a name has 1 to {} bytes, and does not begin with \"__\"",
                          in_quotes(name), Commands::name_bytes_max);
@@ -191,7 +191,7 @@ std::string find_wrong(const detail::Declarations& declarations) {
   }
   for (const auto& [command, versions] : declarations.needs) {
     for (const auto& [version, all] : versions) {
-      for (const detail::Needs& needs : all) {
+      for (const model::Needs& needs : all) {
         const auto table = declarations.tables.find(needs.table);
         for (const std::string& step : needs.steps) {
           if (table != declarations.tables.end() && has_step(*table->second, step)) continue;
@@ -246,7 +246,7 @@ bool is_hidden(const Commands& commands, std::string_view name) {
   return changes_schema(commands, name) || name == "flotilla:import_sequences" ||
          (is_tokens_command(name) && declared.has_tokens) ||
          (is_transaction_command(name) && !declared.writable.empty()) ||
-         ((name == consumers_command || name == consumers_command_1_2) && declared.has_consumers);
+         (name == consumers_command && declared.has_consumers);
 }
 
 detail::LostInLayout::LostInLayout(std::string_view layout)
@@ -263,8 +263,8 @@ void detail::SequenceDeclaration::add_to(Commands& commands) const {
   Declarations::to_change(commands).sequences[std::string(name)] = is_dropped;
 }
 
-void detail::Needs::add_to(Commands& commands, std::string_view command, unsigned version) const {
-  Declarations::to_change(commands).needs[std::string(command)][version].push_back(*this);
+void model::Needs::add_to(Commands& commands, std::string_view command, unsigned version) const {
+  detail::Declarations::to_change(commands).needs[std::string(command)][version].push_back(*this);
 }
 
 }  // namespace flotilla

@@ -101,8 +101,8 @@ detail::CauseSet usual_causes(Errc code) {
 
 Error::Error(Errc code) : Error(code, category().message(static_cast<int>(code)), usual_causes(code)) {}
 
-Error detail::Rejected::error() const {
-  return {code_, what(), may_quote_data_ ? CauseSet(Cause::quotes_data) : CauseSet()};
+Error model::Rejected::error() const {
+  return {code_, what(), may_quote_data_ ? detail::CauseSet(detail::Cause::quotes_data) : detail::CauseSet()};
 }
 
 const std::error_category& category() noexcept {

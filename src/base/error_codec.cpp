@@ -22,8 +22,7 @@ struct KnownStart {
   std::string_view pattern;
 };
 
-/// Stored errors and those of releases before 1.2 come without causes, so these patterns recognise their messages. Some shortages
-/// have two rows, because glibc and musl word them differently.
+/// Stored errors have no causes, so these patterns recognise their messages.
 constexpr std::array known_starts{
     KnownStart{Cause::unknown_token, Errc::invalid_argument, "the named token is unknown or revoked$"},
     KnownStart{Cause::unknown_token, Errc::invalid_argument, "the named token has expired$"},
@@ -40,30 +39,6 @@ constexpr std::array known_starts{
     KnownStart{Cause::quotes_data, Errc::invalid_argument, "command #: "},
     KnownStart{Cause::not_text, Errc::invalid_argument,
                "argument # does not fit the type of its parameter. *must be text$"},
-    KnownStart{Cause::unregistered, Errc::unknown_command, "no command # is registered"},
-    KnownStart{Cause::another_cluster, Errc::wrong_cluster, "this member belongs to another cluster"},
-    KnownStart{Cause::another_cluster, Errc::wrong_cluster, "this member runs a copy of the caller's directory"},
-    KnownStart{Cause::credentials, Errc::wrong_cluster, "this cluster has a secret"},
-    KnownStart{Cause::credentials, Errc::wrong_cluster, "no connection to *. Check Options::secret_file"},
-    KnownStart{Cause::dispute, Errc::diverged, "the members have had different data since"},
-    KnownStart{Cause::dispute, Errc::diverged, "the data of *; the members have had different data since"},
-    KnownStart{Cause::low_memory, Errc::disk_full, "the # cannot be written: *too little memory"},
-    KnownStart{Cause::low_memory, Errc::disk_full, "the # cannot be written: *Cannot allocate memory"},
-    KnownStart{Cause::low_memory, Errc::disk_full, "the # cannot be written: *Out of memory"},
-    KnownStart{Cause::no_address_space, Errc::disk_full, "the # cannot be written: *too little address space"},
-    KnownStart{Cause::file_limit, Errc::disk_full, "the # cannot be written: *Too many open files"},
-    KnownStart{Cause::file_limit, Errc::disk_full, "the # cannot be written: *No file descriptors available"},
-    KnownStart{Cause::no_disk_space, Errc::disk_full, "the # cannot be written: *No space left on device"},
-    KnownStart{Cause::unsent, Errc::no_leader, "#; the command was not sent"},
-    KnownStart{Cause::unsent, Errc::overloaded, "#; the command was not sent"},
-    KnownStart{Cause::unsent, Errc::proposal_dropped, "#; the command was not sent"},
-    KnownStart{Cause::unsent, Errc::stopped, "this member stopped: *; the command was not sent"},
-    KnownStart{Cause::unchanged, Errc::not_leader, "#. Nothing was changed"},
-    KnownStart{Cause::unchanged, Errc::overloaded, "#. Nothing was changed"},
-    KnownStart{Cause::unchanged, Errc::invalid_argument, "the list of members is not valid. Nothing was changed"},
-    KnownStart{Cause::unchanged, Errc::invalid_argument, "the cluster already has these members. Nothing was changed"},
-    KnownStart{Cause::needs_request_id, Errc::outcome_unknown,
-               "the command was sent, but its result did not arrive in time"},
 };
 
 bool matches_start(std::string_view text, std::string_view pattern) {
@@ -99,9 +74,8 @@ Error ErrorHead::with(std::string_view message) const {
   return {code, std::string(message), found};
 }
 
-void encode_error_head(Encoder& out, const Error& error, bool with_causes) {
-  out.u32(static_cast<std::uint32_t>(error.code().value()) | (with_causes ? causes_follow : 0));
-  if (with_causes) out.u64(detail::CauseSet(error).bits);
+void encode_error_head(Encoder& out, const Error& error) {
+  out.u32(static_cast<std::uint32_t>(error.code().value()) | causes_follow).u64(detail::CauseSet(error).bits);
 }
 
 ErrorHead decode_error_head(Decoder& in) {

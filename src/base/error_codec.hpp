@@ -12,7 +12,7 @@ namespace flotilla {
 /// The part of an encoded error that precedes its message.
 struct ErrorHead {
   Errc code = {};  ///< 0: there is no error
-  /// Releases before 1.2 send none, and a stored result has none.
+  /// A stored result has none.
   std::optional<detail::CauseSet> causes = {};
 
   /// Returns the whole error. If `causes` is not set, this derives them from the start of the message. No other code may classify a
@@ -20,8 +20,7 @@ struct ErrorHead {
   Error with(std::string_view message) const;
 };
 
-/// Set `with_causes` only if the reader is known to understand causes.
-void encode_error_head(Encoder& out, const Error& error, bool with_causes);
+void encode_error_head(Encoder& out, const Error& error);
 ErrorHead decode_error_head(Decoder& in);
 
 /// Reads causes that follow the message, in formats whose older readers ignore further bytes. Returns nullopt at the end of `in`.

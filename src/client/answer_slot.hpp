@@ -19,10 +19,10 @@ namespace flotilla::client {
 /// Thread: any.
 class AnswerSlot {
  public:
-  explicit AnswerSlot(detail::AnswerHandler<Bytes> handler) : handler_(std::move(handler)) {}
+  explicit AnswerSlot(model::AnswerHandler<Bytes> handler) : handler_(std::move(handler)) {}
 
   using Hash = std::pair<std::uint64_t, std::uint64_t>;
-  static Hash hash_of(const Result<detail::AnswerOf<Bytes>>& answer) {
+  static Hash hash_of(const Result<model::Answer<Bytes>>& answer) {
     const std::string& bytes = answer ? answer->value : answer.error().message();
     const XXH128_hash_t hash =
         XXH3_128bits_withSeed(bytes.data(), bytes.size(), answer ? 0 : answer.error().code().value());
@@ -30,10 +30,10 @@ class AnswerSlot {
   }
 
   /// These call the handler, unless its last call had the same result, or the slot is closed.
-  void deliver(const Result<detail::AnswerOf<Bytes>>& answer, const LogSink& log_sink) {
+  void deliver(const Result<model::Answer<Bytes>>& answer, const LogSink& log_sink) {
     deliver(answer, hash_of(answer), log_sink);
   }
-  void deliver(const Result<detail::AnswerOf<Bytes>>& answer, const Hash& hash, const LogSink& log_sink) {
+  void deliver(const Result<model::Answer<Bytes>>& answer, const Hash& hash, const LogSink& log_sink) {
     const std::lock_guard lock(mutex_);
     if (is_closed_ || std::exchange(last_, hash) == hash) return;
     running_thread_ = std::this_thread::get_id();
@@ -46,14 +46,14 @@ class AnswerSlot {
   void close() {
     is_closed_ = true;
     if (running_thread_ == std::this_thread::get_id()) return;
-    detail::AnswerHandler<Bytes> last;  // destroyed after the lock is released, because it may own the live query
+    model::AnswerHandler<Bytes> last;  // destroyed after the lock is released, because it may own the live query
     const std::lock_guard lock(mutex_);
     last.swap(handler_);
   }
 
  private:
   std::mutex mutex_;  ///< guards the next two
-  detail::AnswerHandler<Bytes> handler_;
+  model::AnswerHandler<Bytes> handler_;
   std::optional<Hash> last_;  ///< of the last result. Only its hash is kept, because a result may have 4 MiB
   std::atomic<std::thread::id> running_thread_;  ///< the thread that is running the handler, if any
   std::atomic<bool> is_closed_ = false;

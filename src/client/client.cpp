@@ -605,13 +605,12 @@ std::shared_ptr<client::IssuerRights> client::IssuerRights::of(Client& client) {
 }
 
 Result<model::Functions> model::functions_of(Client& client) {
-  return decode<Functions>(ask(detail::ClientAccess::impl_of(client), client::Ask::functions, "\1", CallOptions()));
+  return decode<Functions>(ask(detail::ClientAccess::impl_of(client), client::Ask::functions, {}, CallOptions()));
 }
 
 Result<std::vector<std::string>> client::tables_with_duplicates(Client& client) {
-  auto names = flotilla::decode<std::vector<std::string>>(
+  return flotilla::decode<std::vector<std::string>>(
       ask(detail::ClientAccess::impl_of(client), Ask::duplicates, {}, CallOptions()));
-  return !names && names.error() == Errc::version_unsupported ? std::vector<std::string>() : names;
 }
 
 void client::ask_about_consumer(Client& client, Bytes request, std::chrono::milliseconds wait, Completion done) {
@@ -647,24 +646,24 @@ Result<void> client::stream_backup(Client& client, std::function<Result<void>(st
   return detail::ClientAccess::impl_of(client)->start(download).and_then([&] { return result.get(); });
 }
 
-Result<detail::AnswerOf<Bytes>> client::query_in_parts(Client& client, std::string_view name, std::vector<Bytes> args,
-                                                       const detail::QueryOptions& options,
-                                                       std::function<Result<void>(std::string_view)> take) {
+Result<model::Answer<Bytes>> client::query_in_parts(Client& client, std::string_view name, std::vector<Bytes> args,
+                                                    const model::QueryOptions& options,
+                                                    std::function<Result<void>(std::string_view)> take) {
   const auto parts =
       std::make_shared<detail::QueryParts>(WantedQuery{std::string(name), std::move(args), options}, std::move(take));
   auto result = parts->result();
   return decode_answer(detail::ClientAccess::impl_of(client)->start(parts).and_then([&] { return result.get(); }));
 }
 
-Result<detail::AnswerOf<Bytes>> Client::query(std::string_view name, const std::vector<Bytes>& args,
-                                              const detail::QueryOptions& options) {
+Result<model::Answer<Bytes>> Client::query(std::string_view name, const std::vector<Bytes>& args,
+                                           const model::QueryOptions& options) {
   if (!options.caller.name().empty()) return fail(detail::foreign_caller());
   return client::decode_answer(
       ask(impl_, client::Ask::query, client::encode(name, args, options), {.timeout = options.timeout}));
 }
 
 void Client::query(std::string_view name, const std::vector<Bytes>& args, detail::AnswerCompletion done,
-                   const detail::QueryOptions& options) {
+                   const model::QueryOptions& options) {
   if (!impl_) return done(fail(moved_from()));
   if (!options.caller.name().empty()) return done(fail(detail::foreign_caller()));
   impl_->ask(
@@ -673,16 +672,15 @@ void Client::query(std::string_view name, const std::vector<Bytes>& args, detail
       options.timeout.value_or(impl_->options().timeout));
 }
 
-Result<detail::LiveQuery> Client::live_query(std::string_view name, std::vector<Bytes> args,
-                                             detail::AnswerHandler<Bytes> handler,
-                                             const detail::QueryOptions& options) {
+Result<model::LiveQuery> Client::live_query(std::string_view name, std::vector<Bytes> args,
+                                            model::AnswerHandler<Bytes> handler, const model::QueryOptions& options) {
   if (!impl_) return fail(moved_from());
   if (!handler) return fail(Errc::invalid_argument, "a live query needs a handler");
   if (!options.caller.name().empty()) return fail(detail::foreign_caller());
   auto live = std::make_shared<detail::RemoteQuery>(client::WantedQuery{std::string(name), std::move(args), options},
                                                     std::move(handler));
   if (auto started = impl_->start(live); !started) return fail(started.error());
-  return detail::LiveQuery(std::move(live));
+  return model::LiveQuery(std::move(live));
 }
 
 Result<ClientSubscription> Client::subscribe(Subscribe what, ClientFeedHandler handler) {
@@ -715,7 +713,7 @@ Result<Bytes> Client::command_until_known(std::string_view name, const std::vect
   return client::until_known({attempt, timeout, Options().request_memory}, std::move(call), patience);
 }
 
-Result<void> Client::migrate(const detail::MigrateOptions& options) {
+Result<void> Client::migrate(const model::MigrateOptions& options) {
   const auto begin = [this](const state::StepCall& step, const CallOptions& call) {
     return command(step.command, step.args, call).get();
   };

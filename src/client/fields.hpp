@@ -190,7 +190,6 @@ void visit_fields(T& status, Visit&& visit) {
   visit("only_on_loopback", status.only_on_loopback);
   visit("steps", status.steps);
   visit("buffered_bytes", status.buffered_bytes);
-  visit("write_buffer_would_help", status.write_buffer_would_help);
   visit("journal", status.journal);
   visit("consumers", status.consumers);
   visit("checks_done", status.checks_done);

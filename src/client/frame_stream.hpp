@@ -53,9 +53,6 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   std::chrono::steady_clock::time_point heard() const { return heard_; }
   Address remote() const { return stream_.remote(); }
   const Stream& stream() const { return stream_; }
-  /// Whether the client has asked for the causes of errors.
-  bool sends_causes() const { return sends_causes_; }
-  void send_causes() { sends_causes_ = true; }
 
  private:
   FrameStream(Stream stream, std::size_t frame_bytes_max, Events events, Side side)
@@ -87,7 +84,6 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   bool begun_ = false;                ///< only events use it: the other side has sent something
   detail::HeldMemory reader_memory_;  ///< only events use it
   std::atomic<bool> open_ = true;
-  std::atomic<bool> sends_causes_ = false;
   std::atomic<std::chrono::steady_clock::time_point> heard_ = std::chrono::steady_clock::now();
 
   mutable std::mutex mutex_;

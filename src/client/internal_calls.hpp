@@ -14,7 +14,7 @@
 
 namespace flotilla::client {
 
-/// Returns the names of the tables with sorted duplicates. A member of version 1.0 does not report them, so the list is then empty.
+/// Returns the names of the tables with sorted duplicates.
 Result<std::vector<std::string>> tables_with_duplicates(Client& client);
 
 /// These send an encoded detail::ConsumerRequest. The member may take `wait` longer than ClientOptions::timeout.
@@ -25,7 +25,7 @@ Result<Bytes> ask_about_consumer(Client& client, Bytes request, std::chrono::mil
 Result<void> decide(Client& client, NodeId member);
 Result<void> skip(Client& client, const state::EntryId& entry);
 
-/// Tells the member of this client. Before release 1.3, it answers with version_unsupported.
+/// Tells the member of this client.
 Result<void> announce_stop(Client& client, StopIntent intent, CallOptions call);
 
 /// Like Client::backup(), but passes the bytes to `take`, in order.
@@ -34,8 +34,8 @@ Result<void> stream_backup(Client& client, std::function<Result<void>(std::strin
 
 /// Runs a query that sends its result in parts, and passes those to `take`, in order. They are complete only if this
 /// call succeeds. Without a timeout in `options`, the query may run for 24 days.
-Result<detail::AnswerOf<Bytes>> query_in_parts(Client& client, std::string_view name, std::vector<Bytes> args,
-                                               const detail::QueryOptions& options,
-                                               std::function<Result<void>(std::string_view)> take);
+Result<model::Answer<Bytes>> query_in_parts(Client& client, std::string_view name, std::vector<Bytes> args,
+                                            const model::QueryOptions& options,
+                                            std::function<Result<void>(std::string_view)> take);
 
 }  // namespace flotilla::client

@@ -11,6 +11,7 @@
 #include "flotilla/model/tokens.hpp"
 #include "net/links/mux.hpp"
 #include "net/port/stream_mux.hpp"
+#include "net/wire/hello.hpp"
 #include "net/wire/known_hosts.hpp"
 
 namespace flotilla::client {
@@ -86,7 +87,7 @@ void Link::greet(FrameStream& frames) {
     const std::lock_guard lock(mutex_);
     greeted_after_.emplace_back(sent_, Clock::now());
   }
-  frames.send(static_cast<std::uint8_t>(Ask::hello), encode(RequestHead{greeting_id}));
+  frames.send(static_cast<std::uint8_t>(Ask::hello), encode(RequestHead{greeting_id, protocol_version}));
 }
 
 void Link::send(Ask ask, const RequestHead& head, std::string_view body) {
@@ -170,8 +171,7 @@ Error Link::reasons() const {
     causes = causes | reason;
     text += fmt::format("{}{}: {}", text.empty() ? "" : "; ", addresses_[i], reason.message());
   }
-  if (!options_.token.empty() && !cluster_id_)
-    text += ". Only members with model::tokens accept a named token, which needs version 1.1";
+  if (!options_.token.empty() && !cluster_id_) text += ". Only members with model::tokens accept a named token";
   return {Errc::no_leader, text, causes};
 }
 
@@ -267,8 +267,7 @@ void Link::dialed(std::uint64_t attempt, Result<Stream> stream) {
     running->second.greeted = Clock::now();
     running->second.token = token;
   }
-  frames->send(static_cast<std::uint8_t>(Ask::hello), encode(RequestHead{greeting_id, RequestHead::wants_causes}),
-               token);
+  frames->send(static_cast<std::uint8_t>(Ask::hello), encode(RequestHead{greeting_id, protocol_version}), token);
 }
 
 /// A file that cannot be used may just be in the middle of a change, so the previous token stays.
@@ -313,6 +312,9 @@ void Link::greeted(std::uint64_t attempt, const net::ReceivedFrame& frame) {
   if (!answer && !options_.token.empty()) return turned_away(attempt, answer.error());
   const auto greeting = answer ? decode_record<Greeting>(*answer) : std::nullopt;
   if (!greeting) return lost(attempt, Error(Errc::version_unsupported, "does not understand this client"));
+  if (greeting->version < protocol_version)
+    return lost(attempt, Error(Errc::version_unsupported,
+                               fmt::format("runs an earlier release. {}", net::earlier_major_advice)));
   Dropped dropped;
   std::unique_lock lock(mutex_);
   const bool is_new = attempts_.contains(attempt);

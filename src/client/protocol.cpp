@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "flotilla/detail/cause.hpp"
+#include "net/wire/hello.hpp"
 
 namespace flotilla::client {
 namespace {
@@ -69,15 +69,18 @@ void send_answer(FrameStream& frames, std::uint64_t id, const Result<std::string
   std::string head;
   Encoder out(head);
   out.u64(id);
-  result ? void(out.u32(0)) : encode_error_head(out, result.error(), frames.sends_causes());
-  // Release 1.1 recognises an expired token only by the words for an unknown one.
-  if (!result && !frames.sends_causes() && detail::cause_of(result.error()).has(detail::Cause::unknown_token))
-    return frames.send(answer_frame, head, detail::row_of(detail::Cause::unknown_token).phrase);
+  result ? void(out.u32(0)) : encode_error_head(out, result.error());
   frames.send(answer_frame, head, result ? *result : result.error().message(),
               is_lone ? FrameStream::Traffic::lone : FrameStream::Traffic::usual);
 }
 
-std::string encode(std::string_view name, const std::vector<Bytes>& args, const detail::QueryOptions& options) {
+void refuse_earlier_client(FrameStream& frames, std::uint64_t id) {
+  std::string head;
+  Encoder(head).u64(id).u32(static_cast<std::uint32_t>(Errc::version_unsupported));
+  frames.send(answer_frame, head, net::earlier_major_advice);
+}
+
+std::string encode(std::string_view name, const std::vector<Bytes>& args, const model::QueryOptions& options) {
   std::string bytes;
   Encoder out(bytes);
   const Consistency consistency =
@@ -99,21 +102,18 @@ WantedQuery decode_query(Decoder& in) {
   return wanted;
 }
 
-std::string encode(const detail::AnswerOf<Bytes>& answer) {
+std::string encode(const model::Answer<Bytes>& answer) {
   std::string bytes;
   Encoder(bytes).u64(answer.index.value).raw(answer.value);
   return bytes;
 }
 
-Result<detail::AnswerOf<Bytes>> decode_answer(const Result<Bytes>& bytes) {
-  if (!bytes && bytes.error() == Errc::version_unsupported)
-    return fail(Errc::version_unsupported,
-                "this member has no queries, which need version 1.1. Update it, or use another member");
+Result<model::Answer<Bytes>> decode_answer(const Result<Bytes>& bytes) {
   if (!bytes) return fail(bytes.error());
   Decoder in(*bytes);
   const Index index{in.u64()};
   if (!in.ok()) return fail(Errc::damaged, "the member sent a malformed answer");
-  return detail::AnswerOf<Bytes>{Bytes(in.rest()), index};
+  return model::Answer<Bytes>{Bytes(in.rest()), index};
 }
 
 std::string encode(const Subscribe& wanted) {

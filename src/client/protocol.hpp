@@ -15,7 +15,8 @@
 
 namespace flotilla::client {
 
-inline constexpr std::uint32_t protocol_version = 1;
+/// A client states its version in place of the timeout of each hello, and a member in its Greeting.
+inline constexpr std::uint32_t protocol_version = 2;
 
 /// The types of frames.
 enum class Ask : std::uint8_t {
@@ -81,8 +82,6 @@ void visit_fields(T& greeting, Visit&& visit) {
 /// All requests begin with this.
 struct RequestHead {
   static constexpr std::uint32_t no_timeout = UINT32_MAX;
-  /// A hello needs no timeout. This one asks for the causes of errors, in a way that older members accept.
-  static constexpr std::uint32_t wants_causes = UINT32_MAX - 1;
   std::uint64_t id = 0;
   std::uint32_t timeout = no_timeout;  ///< in milliseconds
 };
@@ -97,6 +96,12 @@ inline RequestHead decode_head(Decoder& in) {
 
 class FrameStream;
 void send_answer(FrameStream& frames, std::uint64_t id, const Result<std::string>& result, bool is_lone = false);
+/// Whether this hello is that of a client before version 2. Those have sent one of the two highest timeouts.
+inline bool lacks_version(const RequestHead& hello) {
+  return hello.timeout >= RequestHead::no_timeout - 1;
+}
+/// Answers a request of such a client, in a form that all of them can read.
+void refuse_earlier_client(FrameStream& frames, std::uint64_t id);
 /// Reads the body of an answer frame, and ignores its id.
 inline Result<Bytes> decode_result(Decoder& in) {
   in.u64();
@@ -118,12 +123,12 @@ Page decode_page(Decoder& in);
 struct WantedQuery {
   std::string name;
   std::vector<Bytes> args;
-  detail::QueryOptions options;
+  model::QueryOptions options;
 };
-std::string encode(std::string_view name, const std::vector<Bytes>& args, const detail::QueryOptions& options);
+std::string encode(std::string_view name, const std::vector<Bytes>& args, const model::QueryOptions& options);
 WantedQuery decode_query(Decoder& in);
-std::string encode(const detail::AnswerOf<Bytes>& answer);
-Result<detail::AnswerOf<Bytes>> decode_answer(const Result<Bytes>& bytes);
+std::string encode(const model::Answer<Bytes>& answer);
+Result<model::Answer<Bytes>> decode_answer(const Result<Bytes>& bytes);
 
 std::string encode(const Subscribe& wanted);
 Subscribe decode_subscribe(Decoder& in);

@@ -54,7 +54,7 @@ void encode_value(Encoder& out, const T& value) {
     out.bytes(value);
   } else if constexpr (std::is_same_v<T, Error>) {
     out.u32(static_cast<std::uint32_t>(value.code().value())).bytes(value.message());
-    out.u64(detail::CauseSet(value).bits);  // an error ends its field, so older readers ignore this
+    out.u64(detail::CauseSet(value).bits);
   } else if constexpr (std::is_same_v<T, ClusterId>) {
     out.u64(value.high).u64(value.low);
   } else if constexpr (requires { value.value; }) {  // Index, Term, NodeId
@@ -73,8 +73,6 @@ void decode_value(Decoder& in, T& value) {
       const std::string_view name = record.bytes();
       fields[name] = record.bytes();
     }
-    // Releases that do not send their number differ in the fields that they send.
-    if constexpr (std::is_same_v<T, Status>) value.release = fields.contains("not_ready") ? "1.1" : "1.0";
     visit_fields(value, [&](std::string_view name, auto& field) {
       const auto found = fields.find(name);
       if (found == fields.end()) return;

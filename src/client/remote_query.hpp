@@ -15,9 +15,11 @@
 
 namespace flotilla::detail {
 
-class RemoteQuery final : public Errand, public LiveQuery::State, public std::enable_shared_from_this<RemoteQuery> {
+class RemoteQuery final : public Errand,
+                          public model::LiveQuery::State,
+                          public std::enable_shared_from_this<RemoteQuery> {
  public:
-  RemoteQuery(client::WantedQuery wanted, AnswerHandler<Bytes> handler)
+  RemoteQuery(client::WantedQuery wanted, model::AnswerHandler<Bytes> handler)
       : wanted_(std::move(wanted)), slot_(std::move(handler)) {}
 
   void start(StreamMux& mux, const ClientOptions& options, const client::Link::Options& known) override {
@@ -86,8 +88,7 @@ class RemoteQuery final : public Errand, public LiveQuery::State, public std::en
     // Both kinds of errors make the client try another member. The handler only hears of a query that is missing.
     const bool is_transient = !answer && (client::is_closing(answer.error()) || client::is_of_member(answer.error()) ||
                                           answer.error() == Errc::no_leader);
-    const bool is_missing =
-        !answer && (answer.error() == Errc::unknown_command || answer.error() == Errc::version_unsupported);
+    const bool is_missing = !answer && answer.error() == Errc::unknown_command;
     is_served_ = !is_transient && !is_missing;
     if (!is_served_) leave_at_ = Clock::now() + leave_after;
     if (!is_transient) slot_.deliver(answer, log_sink_);

@@ -104,13 +104,9 @@ bool Route::on_relay_answer(const net::ReceivedFrame& frame) {
   Decoder in(frame.body.view());
   const Result<Bytes> answer = decode_result(in);
   served_at_ = std::chrono::steady_clock::now();
-  // The first hello went to the relay, so the wanted member has yet to learn that this client understands causes.
-  if (answer) link_->send(Ask::hello, {relay_id, RequestHead::wants_causes}, {});
   is_relaying_ = answer.has_value();
   if (answer) return true;
-  link_->leave(answer.error() == Errc::version_unsupported
-                   ? Error(Errc::version_unsupported, "the member in between is too old to relay; update it")
-                   : answer.error());
+  link_->leave(answer.error());
   return false;
 }
 

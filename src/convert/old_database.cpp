@@ -72,6 +72,10 @@ Result<void> write_rows(const state::Environment& environment, const std::map<st
 
 }  // namespace
 
+std::string name_from_0_1(std::string_view name) {
+  return std::string(name) + (parse_label(name).version == 1 ? "" : "@");
+}
+
 void rename_commands(std::vector<std::string>& names) {
   for (std::string& name : names) name = name_from_0_1(name);
   std::ranges::sort(names);

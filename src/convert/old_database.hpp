@@ -26,6 +26,8 @@ struct OldDatabase {
 [[nodiscard]] Result<void> stage_database(files::FileSystem& files, const std::filesystem::path& directory,
                                           const state::Checkpoint& checkpoint);
 
+/// Version 0.1.0 allowed names such as "transfer@2". They get another "@" at their end, and all others stay as they are.
+std::string name_from_0_1(std::string_view name);
 /// Converts a sorted list of command names with name_from_0_1(). The list stays sorted.
 void rename_commands(std::vector<std::string>& names);
 

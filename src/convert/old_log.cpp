@@ -67,7 +67,8 @@ std::string convert_entry(raft::Entry& entry) {
       entry.payload = SharedBytes(state::encode_session(*session));
     }
   }
-  entry.revision = raft::Entry::revision_of_0_1;
+  entry.revision = raft::Entry::converted_revision;
+  entry.rules_version = 0;
   raft::seal(entry);
   return name;
 }

@@ -51,10 +51,7 @@ Result<std::optional<Abstention>> abstain_at_start(files::FileSystem& files, con
     abstention->reset();
     if (auto removed = files.remove(abstained_path(options.data_dir)); !removed) return fail(removed.error());
   }
-  state::OwnVotes::Copy own;
-  store.votes().update(own);
-  // A leader of release 1.2 would never decide.
-  if (!*abstention && crashing && own.voting.all_vote && is_open(*crashing, store, log)) {
+  if (!*abstention && crashing && is_open(*crashing, store, log)) {
     *abstention = {*crashing, build_id(options.build_id)};
     if (auto written = write_abstention(files, options.data_dir, **abstention); !written) return fail(written.error());
   }

@@ -20,7 +20,7 @@ ChangedCalls::ChangedCalls(LogSink log_sink, std::span<const DigestAt> earlier, 
 void ChangedCalls::ran(const raft::Entry& entry, const state::Effect& effect) {
   const bool is_call = entry.type == raft::EntryType::command;
   pending_[entry.index] = {effect, is_call ? std::string(state::command_name(entry.payload.view())) : std::string(),
-                           !entry.is_of_0_1()};
+                           !entry.is_converted()};
 }
 
 void ChangedCalls::committed(Index applied) {

@@ -13,9 +13,8 @@ namespace {
 
 // src/log/FORMAT.md#identity
 constexpr std::string_view magic = "FLOTNODE";
-constexpr std::uint32_t version = 3;
-/// The same fields, for a restored member that has no cluster yet. Release 1.0 would take it for one of the backup's cluster.
-constexpr std::uint32_t unformed_version = 4;
+constexpr std::uint32_t version = 4;
+constexpr std::uint32_t version_min = 3;  ///< it has the same fields
 
 }  // namespace
 
@@ -50,12 +49,12 @@ Result<Identity> read_identity(files::FileSystem& files, const std::string& path
                             "directory, and then repeat this",
                             path));
   }
-  if (found_version != version && found_version != unformed_version) {
+  if (found_version < version_min || found_version > version) {
     return fail(
         Errc::version_unsupported,
         fmt::format("{} has format version {}, but this program supports only {} and {}. Use the version of Flotilla "
                     "that wrote the directory, and see docs/compatibility.md before you change versions",
-                    path, found_version, version, unformed_version));
+                    path, found_version, version_min, version));
   }
   Identity identity;
   identity.cluster_id.high = in.u64();
@@ -79,7 +78,7 @@ Result<void> write_identity(files::FileSystem& files, const std::string& path, c
   for (const std::uint64_t session : identity.sessions) Encoder(body).u64(session);
   std::string bytes;
   Encoder out(bytes);
-  out.raw(magic).u32(identity.cluster_id && identity.cluster_id.low == 0 ? unformed_version : version);
+  out.raw(magic).u32(version);
   out.u32(crc32c(body, crc32c(bytes))).raw(body);
   return files::write_file_durably(files, path, bytes);
 }

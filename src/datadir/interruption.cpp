@@ -7,7 +7,7 @@
 #include <xxhash.h>
 
 #include "base/build_id.hpp"
-#include "base/built_in.hpp"
+#include "base/command_label.hpp"
 #include "base/log_sink.hpp"
 #include "base/printable.hpp"
 #include "datadir/layout.hpp"

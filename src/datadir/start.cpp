@@ -53,10 +53,10 @@ Result<std::unique_ptr<log::Log>> open_log(const Surroundings& surroundings, con
 }
 
 state::buffer::Limits buffer_limits(const Surroundings& surroundings, const Options& options) {
-  state::buffer::Limits limits{options.write_buffer_bytes,
+  state::buffer::Limits limits{options.write_buffer_bytes.value_or(0),
                                options.state_bytes_max == 0 ? options.map_size : options.state_bytes_max,
                                options.disk_reserve_bytes};
-  if (options.write_buffer_bytes != Options::automatic) return limits;
+  if (options.write_buffer_bytes) return limits;
   // A buffer delays checkpoints, so it stays in proportion to the limits that were chosen for restarts, the file and the log.
   constexpr std::uint64_t bytes_max = std::uint64_t{8} << 30;
   limits.bytes = std::min<std::uint64_t>({4 * std::min<std::uint64_t>(options.checkpoint_log_bytes, bytes_max / 4),

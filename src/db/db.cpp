@@ -144,7 +144,7 @@ Result<Bytes> DB::command_waiting(std::string_view name, std::vector<std::string
   return future.get();
 }
 
-Result<void> DB::migrate(const detail::MigrateOptions& options) {
+Result<void> DB::migrate(const model::MigrateOptions& options) {
   if (!impl_) return fail(moved_from());
   if (impl_->forked()) return fail(Error(Errc::forked));
   const auto begin = [this](const state::StepCall& step, const CallOptions& call) {
@@ -184,24 +184,24 @@ Result<std::optional<Bytes>> DB::get(std::string_view table, std::string_view ke
   return state::read_value(read(consistency, call), table, key);
 }
 
-Result<detail::AnswerOf<Bytes>> DB::query(std::string_view name, const std::vector<Bytes>& args,
-                                          const detail::QueryOptions& options) {
+Result<model::Answer<Bytes>> DB::query(std::string_view name, const std::vector<Bytes>& args,
+                                       const model::QueryOptions& options) {
   return impl_ ? impl_->queries().run(name, args, options) : fail(moved_from());
 }
 
 void DB::query(std::string_view name, std::vector<Bytes> args, detail::AnswerCompletion done,
-               const detail::QueryOptions& options) {
+               const model::QueryOptions& options) {
   if (!impl_) return done(fail(moved_from()));
   impl_->queries().start({std::string(name), std::move(args), options}, std::move(done));
 }
 
-Result<detail::LiveQuery> DB::live_query(std::string_view name, std::vector<Bytes> args,
-                                         detail::AnswerHandler<Bytes> handler, const detail::QueryOptions& options) {
+Result<model::LiveQuery> DB::live_query(std::string_view name, std::vector<Bytes> args,
+                                        model::AnswerHandler<Bytes> handler, const model::QueryOptions& options) {
   if (!impl_) return fail(moved_from());
   return impl_->live_queries().add({std::string(name), std::move(args), options}, std::move(handler));
 }
 
-Result<model::Functions> model::functions_of(DB& db, const detail::Caller& caller) {
+Result<model::Functions> model::functions_of(DB& db, const model::Caller& caller) {
   detail::DbImpl* const impl = detail::DbAccess::impl_of(db);
   return impl != nullptr ? impl->queries().describe(caller) : fail(moved_from());
 }
@@ -222,8 +222,8 @@ void detail::when_confirmed(DB& db, const SeenState& seen, std::function<void(Re
   impl->when_confirmed({seen.index, seen.digest}, std::move(done), call);
 }
 
-Result<detail::AnswerOf<Bytes>> detail::query_confirmed(DB& db, std::string_view name, const std::vector<Bytes>& args,
-                                                        const Caller& caller, const Abandoned& abandoned) {
+Result<model::Answer<Bytes>> detail::query_confirmed(DB& db, std::string_view name, const std::vector<Bytes>& args,
+                                                     const model::Caller& caller, const Abandoned& abandoned) {
   DbImpl* const impl = DbAccess::impl_of(db);
   return impl != nullptr ? impl->queries().run_confirmed(name, args, caller, abandoned) : fail(moved_from());
 }
@@ -390,12 +390,12 @@ Result<void> DB::close() {
 
 namespace flotilla::detail {
 
-Result<AnswerOf<Bytes>> run_query(DB& db, std::string_view name, const std::vector<Bytes>& args,
-                                  const QueryOptions& options, const Abandoned& abandoned) {
+Result<model::Answer<Bytes>> run_query(DB& db, std::string_view name, const std::vector<Bytes>& args,
+                                       const model::QueryOptions& options, const Abandoned& abandoned) {
   return DbAccess::impl_of(db)->queries().run(name, args, options, abandoned);
 }
 
-void start_query(DB& db, std::string_view name, std::vector<Bytes> args, const QueryOptions& options,
+void start_query(DB& db, std::string_view name, std::vector<Bytes> args, const model::QueryOptions& options,
                  AnswerCompletion done, Abandoned abandoned) {
   DbAccess::impl_of(db)->queries().start({std::string(name), std::move(args), options}, std::move(done),
                                          std::move(abandoned));

@@ -74,11 +74,6 @@ void fill_standard_descriptors() {
   if (descriptor >= 0) ::close(descriptor);
 }
 
-/// Version 0.1.0 reported Options::state_bytes_max as a full disk.
-void as_in_0_1(Error& refusal) {
-  if (refusal == Errc::map_full) refusal = Error(Errc::disk_full, refusal.message(), refusal);
-}
-
 /// Adds what the system says about this process, in pages.
 void add_memory(Status& status) {
   std::uint64_t size = 0;
@@ -314,13 +309,7 @@ void DbImpl::submit(std::string_view name, std::span<const std::string_view> arg
   if (auto refused = refuse()) return done(fail(std::move(*refused)));
   ++commands_passed;
   if (!call.caller.name().empty()) return command_for(call, name, args, std::move(done), until);
-  if (!follows_0_1_.load(std::memory_order_relaxed)) return member_->command(name, args, std::move(done), call, until);
-  done.log_sink = &options().log_sink;
-  auto translate = [done = std::move(done)](Result<Bytes> result) mutable {
-    if (!result) as_in_0_1(result.error());
-    done(std::move(result));
-  };
-  member_->command(name_from_0_1(name), args, member::Done(Completion(std::move(translate))), call, until);
+  member_->command(name, args, std::move(done), call, until);
 }
 
 /// Every member checks the rights again when it applies the command, because the token may be revoked before that.
@@ -400,7 +389,6 @@ Result<ReadTxn> DbImpl::read_after(Index at_least, const CallOptions& call) {
 
 void DbImpl::change(member::Change change, Done done, const CallOptions& call, files::Cancelled cancelled) {
   if (auto refused = refuse()) return done(fail(std::move(*refused)));
-  if (follows_0_1_) change.seen.clear();  // a complete list of members counted, whatever its caller had seen
   member_->change(std::move(change), std::move(done), call, std::move(cancelled));
 }
 
@@ -465,8 +453,6 @@ Status DbImpl::status() const {
   }
   stop_notice_.report(status);
   add_memory(status);
-  if (follows_0_1_ && status.refusing) as_in_0_1(*status.refusing);
-  if (follows_0_1_ && !status.next_members.empty()) status.members = status.next_members;
   if (const auto secrets = secrets_.lock()) {
     status.bad_credentials = secrets->problem();
     status.expiring_certificate = secrets->expiring(std::chrono::system_clock::now());

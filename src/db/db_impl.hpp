@@ -121,8 +121,6 @@ class DbImpl {
   /// Runs `task` on the loop thread after `delay`, unless the database is closed before.
   void later(Duration delay, Task task);
   Result<void> close();
-  /// Makes commands and status() behave as in 0.1.0. See flotilla/api.hpp.
-  void follow_0_1() { follows_0_1_ = true; }
   const std::shared_ptr<member::BlockedCalls>& blocked_calls() const { return member_->blocked_calls(); }
 
  private:
@@ -176,7 +174,6 @@ class DbImpl {
   std::shared_ptr<db::WaitingCalls> waiting_calls_;
   std::optional<StreamMux> streams_;
   db::StopNotice stop_notice_;
-  std::atomic<bool> follows_0_1_ = false;
   std::mutex close_mutex_;
   bool closed_ = false;                       // guarded by close_mutex_
   mutable std::mutex last_mutex_;             // keeps status() and metrics() from running during Member::close()

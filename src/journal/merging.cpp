@@ -83,8 +83,7 @@ Index Archiver::merge_parts(Chain& chain, const std::vector<ArchiveFile>& parts)
   return append_to(chain, merged) ? merged.last.index : parts.back().last;
 }
 
-/// Removes some covered volumes, after it has read their entries from the volume that covers them. The newest go first,
-/// because release 1.2 would take a hole among the remaining ones for lost files.
+/// Removes some covered volumes, after it has read their entries from the volume that covers them. The newest go first.
 bool Archiver::remove_covered(Chain& chain) {
   const ArchiveFile* const file = chain.find(chain.covered.back().last);
   const auto volume =

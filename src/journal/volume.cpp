@@ -16,39 +16,24 @@ namespace flotilla::journal {
 namespace {
 
 constexpr std::string_view volume_magic = "FLOTJRNL";
-constexpr std::uint32_t volume_version = 1;
-/// This version is only written if a schema row has a rule or a log-structured index, because a reader of version 1
-/// would take such a row for damage.
-constexpr std::uint32_t volume_version_2 = 2;
+constexpr std::uint32_t volume_version = 2;
+constexpr std::uint32_t volume_version_min = 1;  ///< it has the same fields
 
 std::uint64_t hash_of(std::string_view bytes) {
   return XXH3_64bits(bytes.data(), bytes.size());
 }
 
-/// The encoded schema rows for the head of a volume, and the format version that the volume needs.
-struct HeadSchema {
-  std::uint32_t version = volume_version;
-  std::string rows;
-
-  void require_version_for(const state::StoredTable& table) {
-    const auto has_runs = [](const state::StoredIndex& index) { return index.is_log_structured.has_value(); };
-    if (table.rule_list || std::ranges::any_of(table.indexes, has_runs)) version = volume_version_2;
-  }
-};
-
 /// Collects only the rows of the tables that the records use, so that a large schema does not inflate small volumes.
-HeadSchema used_schema(const Volume& volume) {
-  HeadSchema schema;
+std::string used_schema(const Volume& volume) {
+  std::string rows;
+  if (!volume.schema) return rows;
   std::set<std::string_view> used;
   volume.each([&](Index, state::EffectRecord record, std::string_view) {
     for (state::EffectOp op; state::take_op(record.ops, op);) {
       if (op.kind == state::EffectOp::Kind::select) used.insert(op.table);
-      if (op.kind != state::EffectOp::Kind::schema) continue;
-      if (const auto table = state::decode_stored_table(op.value)) schema.require_version_for(*table);
     }
     return true;
   });
-  if (!volume.schema) return schema;
   std::set<std::string_view> owners;
   for (const std::string_view table : used) {
     if (const std::string* const owner = volume.schema->owner_of(table)) owners.insert(*owner);
@@ -57,10 +42,9 @@ HeadSchema used_schema(const Volume& volume) {
   if (std::ranges::any_of(owners, has_notes)) owners.insert(state::SchemaNotes::row_name);
   for (const std::string_view name : owners) {
     const state::StoredTable& table = volume.schema->find(name)->stored;
-    Encoder(schema.rows).bytes(name).bytes(encode(table));
-    schema.require_version_for(table);
+    Encoder(rows).bytes(name).bytes(encode(table));
   }
-  return schema;
+  return rows;
 }
 
 bool decode_schema_rows(Decoder in, Volume& volume) {
@@ -179,10 +163,9 @@ bool is_permanent(const Error& error) {
 }
 
 std::string encode_head(const Volume& volume) {
-  const HeadSchema schema = used_schema(volume);
   std::string fields;
   Encoder(fields)
-      .u32(schema.version)
+      .u32(volume_version)
       .u64(volume.before.index.value)
       .u64(volume.before.digest)
       .u64(volume.last.index.value)
@@ -190,7 +173,7 @@ std::string encode_head(const Volume& volume) {
       .u64(volume.time)
       .u64(volume.agreed.value)
       .u64(hash_of(volume.records.view()))
-      .raw(schema.rows);
+      .raw(used_schema(volume));
   std::string head;
   Encoder(head).raw(volume_magic).u64(hash_of(fields)).bytes(fields);
   return head;
@@ -242,10 +225,10 @@ Result<Volume> decode_volume(const SharedBytes& file) {
   const std::uint64_t head_hash = in.u64();
   Decoder head(in.bytes());
   if (!in.ok() || hash_of(head.rest()) != head_hash) return fail(Errc::damaged, "its head has a wrong checksum");
-  if (const std::uint32_t version = head.u32(); version != volume_version && version != volume_version_2) {
+  if (const std::uint32_t version = head.u32(); version < volume_version_min || version > volume_version) {
     return fail(Errc::version_unsupported,
                 fmt::format("it has format version {}, but this program supports only {} and {}", version,
-                            volume_version, volume_version_2));
+                            volume_version_min, volume_version));
   }
   Volume volume{{Index{head.u64()}, head.u64()}, {Index{head.u64()}, head.u64()}, head.u64(), Index{head.u64()}};
   volume.records = {file.owner(), in.rest()};

@@ -49,7 +49,8 @@ HeaderState parse_block_header(std::string_view bytes, BlockHeader& header) noex
   header.crc = get_fixed<std::uint32_t>(from + crc_at);
   if (crc32c(bytes.substr(0, crc_at)) != header.crc) return HeaderState::invalid;
   const auto flags = get_fixed<std::uint32_t>(from + 12);
-  if (get_fixed<std::uint32_t>(from + 8) != format_version || (flags & ~flag_reset) != 0) {
+  const auto version = get_fixed<std::uint32_t>(from + 8);
+  if (version < format_version_min || version > format_version || (flags & ~flag_reset) != 0) {
     return HeaderState::other_version;
   }
   header.is_reset = (flags & flag_reset) != 0;

@@ -15,7 +15,9 @@ namespace flotilla::log {
 
 inline constexpr std::size_t sector_bytes = 512;  ///< disks write a whole sector or nothing; blocks begin at one
 inline constexpr std::size_t block_header_bytes = 144;
-inline constexpr std::uint32_t format_version = 3;
+inline constexpr std::uint32_t format_version = 4;
+/// Blocks from this version on have the same fields, and one log may have blocks of several versions.
+inline constexpr std::uint32_t format_version_min = 3;
 static_assert(block_header_bytes <= sector_bytes, "a header must never be torn by itself");
 
 /// The header of a block. FORMAT.md#block

@@ -17,7 +17,6 @@ services::Consensus::Events consensus_events(Loop& loop, const Receivers& to) {
                 to.driver.schedule();
               },
           .clock = [to](NodeId member, std::uint64_t time) { to.leading.timekeeper().heard(member, time); },
-          .mark = [to](NodeId member, const DigestAt& mark) { to.applying.agreement().heard(member, mark); },
           .copy_wanted = [to](NodeId member, Index at_least) { to.storage.snapshots().heal(member, at_least); },
           .shortage =
               [to](NodeId member, std::optional<Errc> why) {
@@ -37,7 +36,7 @@ services::Consensus::Events consensus_events(Loop& loop, const Receivers& to) {
                           to](const Error& why) { loop.post([&faults = to.faults, why] { faults.rolled_back(why); }); },
           .votes = [to](NodeId member,
                         const services::VoteReport& report) { to.applying.confirming().heard(member, report); },
-          .hears_votes = [to](NodeId member) { to.applying.confirming().connected(member); }};
+          .connected = [to](NodeId member) { to.applying.confirming().connected(member); }};
 }
 
 services::Forwarding::Events forwarding_events(const Receivers& to) {

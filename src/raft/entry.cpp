@@ -11,7 +11,7 @@ namespace {
 constexpr std::size_t crc_at = 0;
 constexpr std::size_t length_at = 4;
 constexpr std::size_t type_at = 8;
-constexpr std::size_t padding_at = 9;
+constexpr std::size_t rules_at = 9;
 constexpr std::size_t revision_at = 10;
 constexpr std::size_t term_at = 12;
 constexpr std::size_t index_at = 20;
@@ -23,7 +23,8 @@ static_assert(time_at + 8 == record_header_bytes);
 void put_record_header(char* to, const Entry& entry) noexcept {
   put_fixed<std::uint32_t>(to + crc_at, entry.crc);
   put_fixed<std::uint32_t>(to + length_at, static_cast<std::uint32_t>(entry.payload.size()));
-  put_fixed<std::uint16_t>(to + type_at, static_cast<std::uint16_t>(entry.type));  // and the padding
+  to[type_at] = static_cast<char>(entry.type);
+  to[rules_at] = static_cast<char>(entry.rules_version);
   put_fixed<std::uint16_t>(to + revision_at, entry.revision);
   put_fixed<std::uint64_t>(to + term_at, entry.term.value);
   put_fixed<std::uint64_t>(to + index_at, entry.index.value);
@@ -43,12 +44,12 @@ RecordState parse_record(const std::shared_ptr<const void>& owner, std::string_v
   const std::size_t length = get_fixed<std::uint32_t>(bytes.data() + length_at);
   if (length > payload_bytes_max) return RecordState::damaged;
   if (bytes.size() - record_header_bytes < length) return RecordState::short_of;
-  if (bytes[padding_at] != 0) return RecordState::damaged;
   const auto crc = get_fixed<std::uint32_t>(bytes.data() + crc_at);
   if (crc != crc32c(bytes.substr(length_at, record_header_bytes - length_at + length))) return RecordState::damaged;
 
   entry.crc = crc;
   entry.type = static_cast<EntryType>(bytes[type_at]);
+  entry.rules_version = static_cast<std::uint8_t>(bytes[rules_at]);
   entry.term = Term{get_fixed<std::uint64_t>(bytes.data() + term_at)};
   entry.index = Index{get_fixed<std::uint64_t>(bytes.data() + index_at)};
   entry.time = get_fixed<std::uint64_t>(bytes.data() + time_at);

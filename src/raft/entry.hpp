@@ -20,6 +20,9 @@ enum class EntryType : std::uint8_t {
 /// Largest payload of an entry, unless an option sets a lower limit.
 inline constexpr std::size_t payload_bytes_limit = 64u << 20;
 
+/// What the entries of this release have in Entry::rules_version.
+inline constexpr std::uint8_t newest_rules_version = 1;
+
 /// The record of an entry has the same bytes on every disk and on the wire. So the leader that appends the entry
 /// computes its checksum once. Every reader verifies it and passes it on.
 struct Entry {
@@ -29,19 +32,23 @@ struct Entry {
   std::uint64_t time = 0;  ///< microseconds since the epoch; never decreases along the log
   std::uint32_t crc = 0;   ///< of everything after the crc field of the record; see seal()
   SharedBytes payload;
-  /// Of a command: its version minus 1. 0 for all other types. Or, for any type, revision_of_0_1.
+  /// Of a command: its version minus 1. 0 for all other types. Or, for any type, converted_revision.
   std::uint16_t revision = 0;
+  /// Says by which rules the entry is applied. Only state/earlier/rules.hpp interprets it.
+  std::uint8_t rules_version = newest_rules_version;
 
-  /// Marks an entry that version 0.1.0 wrote (state/FORMAT.md#entries-of-010). No command has such a high version.
-  static constexpr std::uint16_t revision_of_0_1 = 0xffff;
-  bool is_of_0_1() const noexcept { return revision == revision_of_0_1; }
+  /// Marks an entry that src/convert has converted. No command has such a high version.
+  static constexpr std::uint16_t converted_revision = 0xffff;
+  bool is_converted() const noexcept { return revision == converted_revision; }
+  /// False for an entry of a later release.
+  bool has_known_rules() const noexcept { return rules_version <= newest_rules_version; }
   /// The version of its command.
-  unsigned version() const noexcept { return is_of_0_1() ? 1 : revision + 1u; }
+  unsigned version() const noexcept { return is_converted() ? 1 : revision + 1u; }
 
   friend bool operator==(const Entry&, const Entry&) = default;
 };
 
-/// Size of a record without its payload: crc32c u32, length u32, type u8, a zero byte, revision u16, term u64, index
+/// Size of a record without its payload: crc32c u32, length u32, type u8, rules version u8, revision u16, term u64, index
 /// u64, time u64. `length` counts only the payload.
 inline constexpr std::size_t record_header_bytes = 4 + 4 + 4 + 8 + 8 + 8;
 inline std::size_t record_bytes(const Entry& entry) {
@@ -61,7 +68,7 @@ inline void seal(Entry& entry) noexcept {
 enum class RecordState : std::uint8_t {
   whole,     ///< a record with a valid checksum; `entry` is set
   short_of,  ///< more bytes are needed
-  damaged,   ///< checksum, padding or length is wrong
+  damaged,   ///< checksum or length is wrong
 };
 /// Reads the record at the start of `bytes`, which are part of a buffer that `owner` keeps alive. The payload becomes a
 /// slice of the buffer, not a copy. A length above `payload_bytes_max` is damage. A record of an unknown type is

@@ -205,7 +205,7 @@ class ArchiveRestorer {
                          .type = raft::EntryType::command,
                          .time = record.time,
                          .payload = {nullptr, bytes},
-                         .revision = record.is_of_0_1 ? raft::Entry::revision_of_0_1 : std::uint16_t{0}});
+                         .revision = record.is_converted ? raft::Entry::converted_revision : std::uint16_t{0}});
       return index < chain_->usable(target_.last);
     });
     for (std::span<const raft::Entry> rest(entries); !rest.empty();

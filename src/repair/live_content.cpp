@@ -28,7 +28,7 @@ std::string encode_live(const Result<state::Content>& content) {
   std::string bytes;
   Encoder out(bytes);
   if (!content) {
-    encode_error_head(out, content.error(), true);
+    encode_error_head(out, content.error());
     out.bytes(content.error().message());
     return bytes;
   }

@@ -113,14 +113,14 @@ net::Frame change_to_frame(std::uint64_t attempt, const Change& change) {
   return net::to_frame(change_frame, std::move(body));
 }
 
-net::Frame change_answer_to_frame(std::uint64_t attempt, const ChangeAnswer& answer, std::uint16_t version) {
+net::Frame change_answer_to_frame(std::uint64_t attempt, const ChangeAnswer& answer) {
   std::string body;
   Encoder out(body);
   out.u64(attempt)
       .u8(static_cast<std::uint8_t>(answer.verdict))
       .u64(answer.position.term.value)
       .u64(answer.position.index.value);
-  encode_error_head(out, answer.reason, version >= net::causes_version);
+  encode_error_head(out, answer.reason);
   out.bytes(answer.reason.message());
   return net::to_frame(change_answer_frame, std::move(body));
 }
@@ -134,7 +134,7 @@ Request change_request(std::function<ChangeAnswer(const Change&)> carry_out) {
         if (!in.ok() || !from.cluster_id) return std::nullopt;
         const auto change = decode_change(in.rest());
         if (!change) return std::nullopt;
-        return change_answer_to_frame(attempt, carry_out(*change), from.version);
+        return change_answer_to_frame(attempt, carry_out(*change));
       }};
 }
 

@@ -82,8 +82,7 @@ inline constexpr std::uint8_t change_frame = 3;
 inline constexpr std::uint8_t change_answer_frame = 4;
 
 net::Frame change_to_frame(std::uint64_t attempt, const Change& change);
-net::Frame change_answer_to_frame(std::uint64_t attempt, const ChangeAnswer& answer,
-                                  std::uint16_t version = net::protocol_version_max);
+net::Frame change_answer_to_frame(std::uint64_t attempt, const ChangeAnswer& answer);
 struct ReceivedChangeAnswer {
   std::uint64_t attempt = 0;
   ChangeAnswer answer;

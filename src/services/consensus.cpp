@@ -14,17 +14,14 @@ namespace {
 
 /// A new member lists nobody yet. All others call it, and the leader may be the last.
 constexpr std::ptrdiff_t unlisted_max = raft::members_max;
-// The sender's clock, digests of what its commands did, a request for a copy of the receiver's database, the sender's
+// The sender's clock, a request for a copy of the receiver's database, the sender's
 // lack of space, whether it is fenced, its Candidacy, and its votes. All other frames are Raft messages.
 constexpr std::uint8_t clock_frame = 64;
-constexpr std::uint8_t marks_frame = 65;
 constexpr std::uint8_t copy_frame = 66;
 constexpr std::uint8_t shortage_frame = 67;
 constexpr std::uint8_t fenced_frame = 68;
 constexpr std::uint8_t candidacy_frame = 69;
 constexpr std::uint8_t votes_frame = 70;
-constexpr std::uint16_t candidacy_since = 8;  ///< the protocol version
-constexpr std::uint16_t map_bytes_since = 9;
 
 net::Frame number_to_frame(std::uint8_t type, std::uint64_t number) {
   std::string body;
@@ -131,17 +128,14 @@ void Consensus::lost(net::LinkServer::ConnectionId connection) {
 void Consensus::connect(const MemberInfo& member, bool unlisted) {
   const NodeId id = member.id;
   // The clock is sent first, so that a candidate knows it before it gets the vote of this member.
-  const auto up = [this, id](const net::Hello& hello) {
+  const auto up = [this, id](const net::Hello&) {
     Receiver& receiver = receivers_.at(id);
     receiver.asked = true;
     receiver.link->send(number_to_frame(clock_frame, options_.wall_clock()));
     receiver.link->send(number_to_frame(shortage_frame, shortage_));
     receiver.link->send(number_to_frame(fenced_frame, fenced_));
-    receiver.hears_candidacy = hello.version >= candidacy_since;
-    receiver.hears_map_bytes = hello.version >= map_bytes_since;
     tell_candidacy(receiver);
-    receiver.hears_votes = hello.version >= votes_version;
-    if (receiver.hears_votes) events_.hears_votes(id);
+    events_.connected(id);
   };
   net::Link::Events events{
       .up = up,
@@ -218,10 +212,8 @@ void Consensus::tell(const Candidacy& candidacy) {
 }
 
 void Consensus::tell_candidacy(const Receiver& receiver) const {
-  if (!receiver.hears_candidacy) return;  // it would take the frame for a malformed one, and disconnect
   std::string body;
-  Encoder(body).u32(candidacy_.priority).u8(candidacy_.is_fit ? 1 : 0);
-  if (receiver.hears_map_bytes) Encoder(body).u64(candidacy_.map_bytes);
+  Encoder(body).u32(candidacy_.priority).u8(candidacy_.is_fit ? 1 : 0).u64(candidacy_.map_bytes);
   receiver.link->send(net::to_frame(candidacy_frame, std::move(body)));
 }
 
@@ -230,20 +222,10 @@ Candidacy Consensus::candidacy_of(NodeId member) const {
   return at == candidacies_.end() ? Candidacy{.is_fit = is_connected(member)} : at->second;
 }
 
-void Consensus::tell(const std::vector<DigestAt>& marks) {
-  FLOTILLA_ASSERT_ON(context_.loop);
-  if (marks.empty()) return;
-  std::string body;
-  for (const DigestAt& mark : marks) Encoder(body).u64(mark.index.value).u64(mark.digest);
-  for (const auto& [id, receiver] : receivers_) {
-    if (receiver.link->up()) receiver.link->send(net::to_frame(marks_frame, body));
-  }
-}
-
 bool Consensus::tell_votes(NodeId member, std::string report) {
   FLOTILLA_ASSERT_ON(context_.loop);
   const auto at = receivers_.find(member);
-  return at != receivers_.end() && at->second.hears_votes && at->second.link->up() && may_speak() &&
+  return at != receivers_.end() && at->second.link->up() && may_speak() &&
          at->second.link->send(net::to_frame(votes_frame, std::move(report)));
 }
 
@@ -298,7 +280,7 @@ bool Consensus::receive_news(NodeId from, const net::ReceivedFrame& frame) {
     return report.has_value();
   }
   if (frame.type == candidacy_frame) {
-    const Candidacy candidacy{.priority = in.u32(), .is_fit = in.u8() == 1, .map_bytes = in.done() ? 0 : in.u64()};
+    const Candidacy candidacy{.priority = in.u32(), .is_fit = in.u8() == 1, .map_bytes = in.u64()};
     if (in.done()) candidacies_[from] = candidacy;
     return in.done();
   }
@@ -320,12 +302,7 @@ bool Consensus::receive_news(NodeId from, const net::ReceivedFrame& frame) {
     events_.fenced(from, fenced == 1);
     return true;
   }
-  if (frame.type != marks_frame || in.remaining() % (2 * sizeof(std::uint64_t)) != 0) return false;
-  while (in.remaining() > 0) {
-    const Index index{in.u64()};
-    events_.mark(from, {index, in.u64()});
-  }
-  return true;
+  return false;
 }
 
 /// A member that finds an entry in its log which it cannot read must stop, and every restart would find it again. So

@@ -9,7 +9,6 @@
 #include <unordered_map>
 #include <vector>
 
-#include "base/digest_at.hpp"
 #include "base/rare_line.hpp"
 #include "flotilla/status.hpp"
 #include "raft/message.hpp"
@@ -28,11 +27,11 @@ bool follows(const net::Hello& member, const state::Run& known);
 /// The same for a `run` whose directory remembers these `earlier_sessions`, the newest first.
 bool follows(const state::Run& run, const std::vector<std::uint64_t>& earlier_sessions, const state::Run& known);
 
-/// What a member says about how well it could lead. Members before protocol version 8 say nothing.
+/// What a member says about how well it could lead.
 struct Candidacy {
   std::uint32_t priority = 0;   ///< see Options::priority
   bool is_fit = true;           ///< it has caught up, and knows of nothing that would make it a poor leader
-  std::uint64_t map_bytes = 0;  ///< Options::map_size; 0 before protocol version 9
+  std::uint64_t map_bytes = 0;  ///< Options::map_size
 
   friend bool operator==(const Candidacy&, const Candidacy&) = default;
 };
@@ -50,8 +49,6 @@ class Consensus final : public Service {
   struct Events {
     std::function<void(raft::Message)> message;             ///< its sender is the member of the connection's hello
     std::function<void(NodeId, std::uint64_t time)> clock;  ///< the time on the clock of that member
-    /// What the commands of that member did up to an entry.
-    std::function<void(NodeId, const DigestAt&)> mark;
     /// That member needs a copy of this member's database that includes `at_least`.
     std::function<void(NodeId, Index at_least)> copy_wanted;
     /// That member would refuse new commands if it led, because of `why` (disk_full or map_full); nullopt: not any more.
@@ -64,8 +61,8 @@ class Consensus final : public Service {
     /// Another member knows a newer run of this member. From now on, this member sends no messages.
     std::function<void(const Error&)> rolled_back;
     std::function<void(NodeId, const VoteReport&)> votes = [](NodeId, const VoteReport&) {};
-    /// A link to that member has come up, and it understands votes.
-    std::function<void(NodeId)> hears_votes = [](NodeId) {};
+    /// A link to that member has come up.
+    std::function<void(NodeId)> connected = [](NodeId) {};
   };
   Consensus(const Context& context, Options options, Events events);
 
@@ -97,9 +94,7 @@ class Consensus final : public Service {
   void tell(const Candidacy& candidacy);
   /// Returns what the member has said last on a connection that is still open.
   Candidacy candidacy_of(NodeId member) const;
-  /// Tells all connected members what the commands of this member did.
-  void tell(const std::vector<DigestAt>& marks);
-  /// Sends the result of encode_report(). Returns false if the link is down or full, or the member would not understand it.
+  /// Sends the result of encode_report(). Returns false if the link is down or full.
   bool tell_votes(NodeId member, std::string report);
   /// Asks a member for a copy of its database.
   void ask_for_copy(NodeId member, Index at_least);
@@ -111,11 +106,8 @@ class Consensus final : public Service {
   struct Receiver {
     Address address;  ///< in the configuration; the member itself may have another one
     std::unique_ptr<net::Link> link;
-    bool unlisted = false;         ///< see set_members()
-    bool asked = false;            ///< it has accepted the hello, or could not be reached
-    bool hears_candidacy = false;  ///< its protocol version has that frame
-    bool hears_map_bytes = false;  ///< and that field
-    bool hears_votes = false;
+    bool unlisted = false;  ///< see set_members()
+    bool asked = false;     ///< it has accepted the hello, or could not be reached
   };
   void connect(const MemberInfo& member, bool unlisted);
   bool is_connected(NodeId id) const;

@@ -3,14 +3,11 @@
 #include <string>
 #include <utility>
 
-#include "services/presence.hpp"
-
 namespace flotilla::services {
 
 namespace {
 
 constexpr std::uint8_t echo_frame = 7;
-constexpr std::uint16_t echo_since = 8;   ///< the first protocol version with this request
 constexpr std::size_t echo_bytes = 9216;  ///< fills even a jumbo frame
 /// One miss is not enough, because the whole network may have failed. Each later miss follows a new handshake, which
 /// shows that small packets get through.
@@ -30,10 +27,7 @@ Echo::Echo(Context context, MemberInfo member, Options options)
 }
 
 void Echo::connect() {
-  const auto up = [this](const net::Hello& hello) {
-    knows_echo_ = hello.version >= echo_since;
-    ask();
-  };
+  const auto up = [this](const net::Hello&) { ask(); };
   const auto answered = [this](const net::ReceivedFrame&) {
     awaits_answer_ = false;
     has_passed_ = true;
@@ -47,11 +41,9 @@ void Echo::connect() {
                 }});
 }
 
-/// A member without the echo request gets a padded presence request instead. It ignores the padding, so this tests only
-/// the direction towards it.
 void Echo::ask() {
   ticks_ = 0;
-  awaits_answer_ = link_->send(net::to_frame(knows_echo_ ? echo_frame : ask_frame, std::string(echo_bytes, '\0')));
+  awaits_answer_ = link_->send(net::to_frame(echo_frame, std::string(echo_bytes, '\0')));
 }
 
 void Echo::missed() {

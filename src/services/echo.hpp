@@ -38,7 +38,6 @@ class Echo {
   const MemberInfo member_;
   const Options options_;
   std::unique_ptr<net::Link> link_;
-  bool knows_echo_ = false;     ///< the member's protocol version has the echo request
   bool awaits_answer_ = false;  ///< a request has not been answered yet
   bool has_passed_ = false;
   unsigned ticks_ = 0;   ///< since the last request

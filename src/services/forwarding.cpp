@@ -73,13 +73,13 @@ bool may_forward(const net::Hello& sender, const ForwardedCall& call) {
          session->session == sender.session;
 }
 
-net::Frame refusals_to_frame(const std::vector<Refusal>& refusals, std::uint16_t version) {
+net::Frame refusals_to_frame(const std::vector<Refusal>& refusals) {
   std::string body;
   Encoder out(body);
   out.u32(static_cast<std::uint32_t>(refusals.size()));
   for (const Refusal& refusal : refusals) {
     out.u64(refusal.sequence).u64(refusal.attempt);
-    encode_error_head(out, refusal.error(), version >= net::causes_version);
+    encode_error_head(out, refusal.error());
     out.bytes(refusal.message);
   }
   return net::to_frame(refusals_frame, std::move(body));
@@ -195,9 +195,8 @@ void Forwarding::receive_calls(net::LinkServer::ConnectionId connection, const n
         sender.node_id.value);
     return disconnect(connection);
   }
-  const std::uint16_t version = sender.version;
   const std::vector<Refusal> refusals = events_.calls(std::move(*calls));
-  if (!refusals.empty() && !server_.send(connection, refusals_to_frame(refusals, version))) disconnect(connection);
+  if (!refusals.empty() && !server_.send(connection, refusals_to_frame(refusals))) disconnect(connection);
 }
 
 void Forwarding::disconnect(net::LinkServer::ConnectionId connection) {

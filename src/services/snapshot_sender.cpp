@@ -28,10 +28,9 @@ struct SnapshotSender::Transfer {
   Duration due{};  ///< when the receiver is dialled at the earliest
   std::unique_ptr<net::Link> link;
   bool up = false;
-  bool hears_backing = false;  ///< the receiver's protocol version has those fields
-  Copy copy;                   ///< nullptr until the copy is made
-  std::uint64_t read = 0;      ///< bytes that the snapshot thread was asked to read
-  std::uint64_t written = 0;   ///< bytes that the receiver has written
+  Copy copy;                  ///< nullptr until the copy is made
+  std::uint64_t read = 0;     ///< bytes that the snapshot thread was asked to read
+  std::uint64_t written = 0;  ///< bytes that the receiver has written
   bool sent = false;
   Duration progress_at{};
 };
@@ -69,9 +68,8 @@ void SnapshotSender::connect(const std::shared_ptr<Transfer>& transfer) {
   transfer->progress_at = loop_.now();
   const std::weak_ptr<Transfer> weak = transfer;
   net::Link::Events events{.up =
-                               [this, weak](const net::Hello& hello) {
+                               [this, weak](const net::Hello&) {
                                  const auto up = weak.lock();
-                                 if (up) up->hears_backing = hello.version >= votes_version;
                                  if (up) connected(up);
                                },
                            .frame =
@@ -204,7 +202,7 @@ void SnapshotSender::begin(Transfer& transfer) {
       .u64(copy.bytes())
       .u64(copy.hash().high)
       .u64(copy.hash().low);
-  if (const auto backing = transfer.hears_backing ? events_.backing(transfer.receiver.id) : std::nullopt)
+  if (const auto backing = events_.backing(transfer.receiver.id))
     Encoder(body)
         .u64(backing->confirmed.value)
         .u64(backing->vote.index.value)

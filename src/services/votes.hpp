@@ -12,9 +12,6 @@
 
 namespace flotilla::services {
 
-/// Members that speak an older protocol neither send nor understand votes.
-inline constexpr std::uint16_t votes_version = 10;
-
 /// The position of a member, which it sends with its votes.
 struct Standing {
   Index decision;   ///< the newest committed one that it knows; only votes under the same decision count together

@@ -1,6 +1,6 @@
 state_sources = files('store.cpp', 'time_reset.cpp')
 foreach folder : ['values', 'access', 'lmdb', 'pairs', 'buffer', 'rows', 'runs', 'copies', 'txn', 'schema',
-  'compatibility', 'tables', 'migration', 'apply', 'checkpoints']
+  'compatibility', 'tables', 'migration', 'earlier', 'apply', 'checkpoints']
   subdir(folder)
 endforeach
 state_lib = static_library('state', state_sources, override_options: large_units[state_sources.length()],

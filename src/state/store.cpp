@@ -14,7 +14,6 @@
 #include "base/command_label.hpp"
 #include "base/declarations.hpp"
 #include "base/log_sink.hpp"
-#include "state/apply/format_upgrade.hpp"
 #include "state/apply/state_machine.hpp"
 #include "state/apply/timer_admin.hpp"
 #include "state/checkpoints/last_checkpoint.hpp"
@@ -187,7 +186,7 @@ Store::~Store() = default;
 // --- Opening and closing
 
 Result<std::unique_ptr<Store>> Store::open(const StoreOptions& options, Commands commands) {
-  auto opened = open_database(options, with_format_command(with_timer_commands(std::move(commands))));
+  auto opened = open_database(options, with_timer_commands(std::move(commands)));
   if (!opened) return fail(with_advice(opened.error(), options.directory));
   return opened;
 }
@@ -293,10 +292,6 @@ std::uint64_t Store::applied_time() const {
 
 Index Store::applied_index() const {
   return parts_->machine.applied_index();
-}
-
-const std::vector<DigestAt>& Store::milestones() const {
-  return parts_->machine.milestones();
 }
 
 ReplayCheck& Store::replay_check() {
@@ -641,9 +636,8 @@ std::vector<OldVersion> Store::old_versions(Index first_index) const {
 }
 
 std::vector<Status::Step> Store::steps() const {
-  const OwnProgram::Others others = parts_->program.others(nodes());
-  return plan_steps(declarations(), *parts_->databases.get()->catalog(), others.have_same_meanings,
-                    others.are_upgraded);
+  return plan_steps(declarations(), *parts_->databases.get()->catalog(),
+                    parts_->program.all_have_same_meanings(nodes()));
 }
 
 std::optional<std::string> Store::unmet_need(std::string_view command, unsigned version) const {
@@ -656,18 +650,15 @@ std::optional<std::string> Store::unmet_need(std::string_view command, unsigned 
 std::optional<Result<StepCall>> Store::complete_step(std::string_view command,
                                                      std::span<const std::string_view> args) const {
   if (!changes_schema(parts_->commands, command)) return std::nullopt;
-  const OwnProgram::Others others = parts_->program.others(nodes());
-  return complete_step_call(parts_->commands, *parts_->databases.get()->catalog(), args, others.have_notes,
-                            others.are_upgraded);
+  return complete_step_call(parts_->commands, *parts_->databases.get()->catalog(), args);
 }
 
 std::optional<StepCall> Store::unlogged_findings() const {
   const auto stored = schema();
   if (!stored || fenced() || damage()) return std::nullopt;
-  const OwnProgram::Others others = parts_->program.others(nodes());
-  if (!others.are_upgraded) return std::nullopt;
   // While the programs differ, an index may be wrong for this one only.
-  LoggedFindings found = others.have_same_meanings ? unlogged_differences(declarations(), *stored) : LoggedFindings();
+  LoggedFindings found = parts_->program.all_have_same_meanings(nodes()) ? unlogged_differences(declarations(), *stored)
+                                                                         : LoggedFindings();
   found.truncations = parts_->machine.deferred_work().truncations.missing_from(stored->findings().truncations);
   return found == LoggedFindings() ? std::nullopt : std::optional(findings_call(found));
 }

@@ -117,9 +117,6 @@ class Store {
   std::shared_ptr<const void> hold_redo_log() const;
   /// What the database includes since the last apply(), install() or adopt(). Thread: apply.
   const Applied& applied() const;
-  /// The digests after some of the entries that the last apply() has applied. They are the same entries on all members,
-  /// about one in 1,024 and one per second. Thread: apply.
-  const std::vector<DigestAt>& milestones() const;
   /// The command that runs now, if any, and the index of its entry. Must not overlap with close().
   std::optional<RunningCommandName> running() const;
   /// The last entry that the newest committed transaction includes.
@@ -268,7 +265,7 @@ class Store {
   std::optional<std::string> unmet_need(std::string_view command, unsigned version) const;
   /// If a call begins a step, returns the call for its entry; see complete_step_call().
   std::optional<Result<StepCall>> complete_step(std::string_view command, std::span<const std::string_view> args) const;
-  /// Returns the call that logs what only this member has found so far, if there is something and all members know it.
+  /// Returns the call that logs what only this member has found so far, if there is something.
   std::optional<StepCall> unlogged_findings() const;
   /// The stored schema as of the last commit; nullptr if there is none.
   std::shared_ptr<const StoredSchema> schema() const;

@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "base/built_in.hpp"
+#include "base/command_label.hpp"
 #include "db/open/option_checks.hpp"
 #include "db/tokens/callers.hpp"
 #include "flotilla/testing.hpp"
@@ -350,7 +350,7 @@ Result<Bytes> Cluster::command(std::size_t member, std::string_view name, std::s
            fmt::format("member {} ended before the result arrived; the command may still take effect", member)));
 }
 
-Result<void> Cluster::migrate(std::size_t member, const detail::MigrateOptions& options) {
+Result<void> Cluster::migrate(std::size_t member, const model::MigrateOptions& options) {
   const state::MigrationTarget migrating{
       .status = [&]() -> Result<Status> {
         if (is_running(member)) return status(member);

@@ -83,7 +83,7 @@ struct Scratch::Parts {
   std::uint64_t time = first_time;
   std::uint64_t sequence = 0;
   std::string caller;  ///< its token has the id 0
-  std::optional<std::uint64_t> sign_in;
+  std::optional<std::uint64_t> secret;
   std::chrono::steady_clock::time_point last_ran;
 };
 
@@ -126,7 +126,7 @@ Result<Bytes> Scratch::command(std::string_view name, std::span<const std::strin
   const unsigned newest = known->second.rbegin()->first;
   auto outcomes = parts_->apply(
       raft::EntryType::command,
-      state::encode_command(call, call.sequence, name, args, {}, {.name = parts_->caller, .secret = parts_->sign_in}),
+      state::encode_command(call, call.sequence, name, args, {}, {.name = parts_->caller, .secret = parts_->secret}),
       newest);
   if (!outcomes) return fail(outcomes.error());
   Result<Bytes> result = std::move(outcomes->at(0).result);
@@ -136,7 +136,7 @@ Result<Bytes> Scratch::command(std::string_view name, std::span<const std::strin
 
 void Scratch::set_caller(std::string_view name) {
   parts_->caller.clear();
-  parts_->sign_in.reset();
+  parts_->secret.reset();
   if (name.empty()) return;
   const auto run = [this](std::string_view which, const std::vector<std::string>& args) {
     const auto made = command(which, std::vector<std::string_view>(args.begin(), args.end()));
@@ -145,11 +145,13 @@ void Scratch::set_caller(std::string_view name) {
   const auto [token, user] = state::CallerParts::of(name);
   if (!get(state::tokens_table, token))
     run(tokens_command, state::creation_args(token, std::string(32, '\0'), {.commands = {"*"}}));
+  std::uint64_t secret_id = 0;  // of that token
   if (user) {
     const state::TokenSecret secret{fmt::format("{:<32x}", parts_->sequence)};
-    run(tokens_command_1_2, state::sign_in_args(token, *user, secret.hash, std::chrono::days(366)));
-    parts_->sign_in = secret.id();
+    run(tokens_command, state::sign_in_args(token, *user, secret.hash, std::chrono::days(366)));
+    secret_id = secret.id();
   }
+  parts_->secret = secret_id;
   parts_->caller = name;
 }
 

@@ -31,6 +31,7 @@ if not re.search(r"WrongField<.*[.:]text\b", output):
 if not any("Flotilla needs C++20" in error for error in errors("-std=c++17", "-E")):
     problems.append("with C++17, no error says that C++20 is needed")
 problems += errors("-std=c++20", "-fsyntax-only", "-Wall", "-Wextra", "-Werror", source=here / "named_options.cpp.in")
-for api in ("-UFLOTILLA_API", "-DFLOTILLA_API=0", "-DFLOTILLA_API=1"):
-    problems += errors("-std=c++20", "-fsyntax-only", "-Wall", "-Wextra", "-Werror", api, source=here / "own_names.cpp.in")
+problems += errors("-std=c++20", "-fsyntax-only", "-Wall", "-Wextra", "-Werror", source=here / "own_names.cpp.in")
+if not any("FLOTILLA_API=0 is gone" in error for error in errors("-std=c++20", "-E", "-DFLOTILLA_API=0")):
+    problems.append("a program for 0.1.0 compiles")
 sys.exit("\n".join(problems) or 0)

@@ -3,12 +3,10 @@
 
 - No public declaration shows a name of the namespace `detail`. That covers parameters, results, fields, variables,
   template heads and constraints, in all branches of `#if`. It leaves out what an application need not read: bodies,
-  initializers, base classes, and private or protected members. An alias such as `using Caller = detail::Caller` is
-  allowed, because that is how a type gets its public name.
+  initializers, base classes, and private or protected members. An alias must not give an internal type a public name.
 - Constructors and hooks that only the library calls are exempt if their comment begins with "For the library". Such a
   comment covers the declarations up to the next empty line or comment.
 - A header forbids its own use, in its opening comment, if and only if it is in flotilla/detail.
-- Nothing of ours includes a forwarder, which only keeps the path that an internal header had in a release.
 """
 import re
 import sys
@@ -66,11 +64,11 @@ def outer_tokens(head):
 
 
 def visible_part(head):
-    """Cuts off the initializer, the base classes or the member initializers. An alias must name the type directly."""
+    """Cuts off the initializer, the base classes or the member initializers. An alias stays whole."""
     outer = list(outer_tokens(head))
     end = next((position for position, token in outer if token in ("=", ":")), len(head))
     is_alias = any(token == "using" for _, token in outer)
-    return head if is_alias and head[end + 1:end + 2] != ["detail"] else head[:end]
+    return head if is_alias else head[:end]
 
 
 def public_declarations(tokens, is_public=True):
@@ -101,24 +99,15 @@ def shown_details(text):
 
 
 def problems_in(root):
-    forwarders = set()
     for folder in (root / "include", root / "lib"):
         for path in sorted(folder.glob("flotilla/**/*.hpp")):
             text, name = path.read_text(), path.relative_to(root)
             opening = " ".join(re.match(r"(?://.*\n)*", text)[0].replace("//", " ").split())
             is_internal = path.parent.name == "detail"
-            if opening.startswith("Forwards a released path"):
-                forwarders.add(str(path.relative_to(folder)))
             if is_internal != bool(re.search(r"(?i)applications must not|^internal\b", opening)):
                 yield f"{name}: the headers in flotilla/detail, and no others, say that applications must not use them"
             for line in [] if is_internal else shown_details(text):
                 yield f"{name}:{line}: this public declaration shows a name of the namespace detail"
-    for folder in ("include", "lib", "src", "examples", "tests", "docs"):
-        for path in sorted((root / folder).rglob("*")):
-            if path.suffix in (".hpp", ".cpp", ".in", ".md") and "node_modules" not in path.parts:
-                included = re.findall(r'# *include *["<](.*?)[">]', path.read_text(errors="replace"))
-                for header in sorted(forwarders.intersection(included)):
-                    yield f"{path.relative_to(root)}: {header} is a forwarder; include the header that it names"
 
 
 WRONG = [
@@ -133,6 +122,7 @@ WRONG = [
     "template <class T> requires detail::IsA<T> void f(T);",
     "auto f() -> detail::A;",
     "using F = std::function<void(detail::A)>;",
+    "template <class T> using A = detail::A<T>;",
     "using namespace detail;",
     "namespace detail { struct A {}; }\nnamespace model { struct S { struct T { detail::A a; }; }; }",
     "#if A\nvoid f();\n#else\nvoid f(detail::A);\n#endif",
@@ -141,7 +131,6 @@ WRONG = [
 ]
 RIGHT = """
 namespace detail { A f(detail::A); }
-template <class T> using A = detail::A<T>;
 inline constexpr auto a = detail::A();
 template <> struct detail::B<int> { detail::A a; };
 inline void f(const char* text = "detail::A {") { detail::f('}'); }  // detail::A
@@ -168,12 +157,10 @@ def self_test():
                 Path(scratch, name).write_text(text)
             return len(list(problems_in(Path(scratch))))
 
-    forwarder = {"include/flotilla/old.hpp": "// Forwards a released path.\n"}
     cases = [({"lib/flotilla/a.hpp": f"namespace flotilla {{\n{code}\n}}"}, 1) for code in WRONG] + [
-        ({"include/flotilla/a.hpp": RIGHT, **forwarder}, 0),
+        ({"include/flotilla/a.hpp": RIGHT}, 0),
         ({"include/flotilla/model/a.hpp": "// Applications\n// must not use this.\n"}, 1),
         ({"include/flotilla/detail/a.hpp": "// Anybody may use this.\n"}, 1),
-        ({"src/a.cpp": '#include "flotilla/old.hpp"\n', **forwarder}, 1),
     ]
     return [f"expected {expected} problems in {files}" for files, expected in cases if count(files) != expected]
 

@@ -133,14 +133,6 @@ class Mistakes(HistoryCase):
         rows = self.log('--table', 'people', '--removals', '--old-rows').splitlines()
         self.assertTrue(list(map(json.loads, rows)) == people, rows[:2])
 
-    def test_only_files_with_rules_have_a_version_that_release_1_1_refuses(self):
-        self.found_company('red', 3)
-        self.served.close()
-        files = [file.read_bytes() for file in self.served.archive.rglob('*.journal')]
-        # A session names the rules of its program too, in notes that no release has to read.
-        self.assertEqual({file[20] for file in files if b'is_paid' in file and b'constraint notes' not in file}, {2})
-        self.assertEqual({file[20] for file in files if not re.search(b'teams|people|tasks|locks', file)}, {1})
-
     def test_old_rows_have_all_duplicates(self):
         file = self.files / 'pairs.csv'
         file.write_text('key,value\na,1\na,2\nb,3\n')

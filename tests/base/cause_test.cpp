@@ -16,11 +16,10 @@ namespace {
 
 TEST_SUITE_BEGIN("base.cause");
 
-Error sent(const Error& error, bool with_causes) {
+Error sent(const Error& error) {
   std::string bytes;
   Encoder out(bytes);
-  encode_error_head(out, error, with_causes);
-  CHECK(bytes.size() == (with_causes ? 12 : 4));
+  encode_error_head(out, error);
   Decoder in(bytes);
   return decode_error_head(in).with(error.message());
 }
@@ -29,16 +28,16 @@ TEST_CASE("each cause is kept within a longer message and on the wire, and is ta
   for (const CauseRow& row : cause_rows) {
     CAPTURE(row.phrase);
     const Error inner(row.code.value_or(Errc::io_error), std::string(row.phrase), row.cause);
-    const Error error = sent(Error(inner.code(), "refused: " + inner.message() + " (x)", inner), true);
+    const Error error = sent(Error(inner.code(), "refused: " + inner.message() + " (x)", inner));
     for (const CauseRow& other : cause_rows) CHECK(cause_of(error).has(other.cause) == (other.cause == row.cause));
     if (!row.phrase.empty()) CHECK(cause_of(error).reworded(row.cause, "words") == "refused: words (x)");
     const Error with_other_code(Errc::forked, error.message(), error);
     CHECK(cause_of(with_other_code).has(row.cause) == !row.code);
-    CHECK(CauseSet(sent(Error(inner.code(), inner.message()), true)).bits == 0);
+    CHECK(CauseSet(sent(Error(inner.code(), inner.message()))).bits == 0);
   }
 }
 
-TEST_CASE("the errors of older releases are recognised only by their start") {
+TEST_CASE("stored errors are recognised only by their start") {
   const std::string lacks = "the named token lacks a right: bob may not write to \"t\". That needs the right `write`";
   const std::vector<Error> errors{
       {Errc::invalid_argument, "the named token is unknown or revoked", Cause::unknown_token},
@@ -46,33 +45,12 @@ TEST_CASE("the errors of older releases are recognised only by their start") {
       {Errc::invalid_argument, lacks, Cause::missing_right},
       {Errc::invalid_argument, "command put: " + lacks, CauseSet(Cause::missing_right) | Cause::quotes_data},
       {Errc::invalid_argument, "command put: too long: " + lacks, Cause::quotes_data},
-      {Errc::invalid_argument, "argument 2 does not fit the type of its parameter. It must be text", Cause::not_text},
-      {Errc::wrong_cluster, "this member belongs to another cluster", Cause::another_cluster},
-      {Errc::wrong_cluster, "this member has no data and belongs to no cluster yet"},
-      {Errc::overloaded, "9 calls with 80 bytes are waiting; the command was not sent, try again later", Cause::unsent},
-      {Errc::overloaded, "leadership is being transferred. Nothing was changed. Ask the next leader", Cause::unchanged},
-      Error(Errc::outcome_unknown),
-      Error(Errc::unknown_command),
-      Error(Errc::not_leader)};
+      {Errc::invalid_argument, "argument 2 does not fit the type of its parameter. It must be text", Cause::not_text}};
   for (const Error& error : errors) {
     CAPTURE(error.message());
-    CHECK(CauseSet(sent(error, false)).bits == CauseSet(error).bits);
-    CHECK(CauseSet(sent(Error(error.code(), "too long: " + error.message()), false)).bits == 0);
+    CHECK(CauseSet(ErrorHead{error.errc()}.with(error.message())).bits == CauseSet(error).bits);
+    CHECK(CauseSet(ErrorHead{error.errc()}.with("too long: " + error.message())).bits == 0);
   }
-}
-
-TEST_CASE("the shortages of this C library are recognised") {
-  const auto is = [](int number, Cause cause) {
-    const Error error = ErrorHead{Errc::disk_full}.with("the log cannot be written: open /data/log: " +
-                                                        std::generic_category().message(number));
-    CHECK(CauseSet(error).bits == causes_of_errno(number).bits);
-    return cause_of(error).has(cause);
-  };
-  CHECK(is(ENOMEM, Cause::low_memory));
-  CHECK(is(EMFILE, Cause::file_limit));
-  CHECK(is(ENFILE, Cause::file_limit));
-  CHECK(is(ENOSPC, Cause::no_disk_space));
-  CHECK_FALSE(is(EIO, Cause::no_disk_space));
 }
 
 TEST_CASE("the sentences before an advice are kept") {

@@ -24,9 +24,10 @@ for code in re.findall(r"(?m)^  (\w+ = \d+),", read("include/flotilla/error.hpp"
     if f"FLOTILLA_{code.upper()}" not in now:
         problems.append(f"flotilla.h lacks the code {code}")
 for kind, name in re.findall(r"(?m)^  ([\w:<>]+) (\w+)", read("include/flotilla/options.hpp").split("struct Options {")[1]):
-    if name == "found" or kind == "static":  # `found` is the deprecated name of `bootstrap`
+    if kind == "static":
         continue
-    if kind not in ("Dial", "LogSink", "EventHandler", "CancelCheck") and f"&Options::{name}>" not in read("src/db/open/option_names.cpp"):
+    is_named = re.search(rf'\{{"{name}(_ms)?", |&Options::{name}>', read("src/db/open/option_names.cpp"))
+    if kind not in ("Dial", "LogSink", "EventHandler", "CancelCheck") and not is_named:
         problems.append(f"src/db/open/option_names.cpp lacks the option {name}")
 header = read("include/flotilla/version.h")
 version = ".".join(re.findall(r"(?:MAJOR|MINOR|PATCH) (\d+)", header))

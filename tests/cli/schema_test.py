@@ -119,9 +119,8 @@ class Steps(SchemaCase):
         self.ask(member, 'backup', self.files / 'backup')
         self.write(member, 'later')
         member.close()
-        log = ''.join(self.program.run('log', member.directory, '--command', name)
-                      for name in ('__schema', '__schema_1.2'))
-        begun = re.search(r'(\d+) .*_1.2: begin to build the index users.by_city, at the default pace', log)[1]
+        log = self.program.run('log', member.directory, '--command', '__schema')
+        begun = re.search(r'(\d+) .* __schema: begin to build the index users.by_city, at the default pace', log)[1]
         piece = re.search(rf'(\d+) .* __schema: continue the step of users that entry {begun} has begun', log)[1]
         self.assertRegex(application('indexes').run('explain', member.directory, piece),
                          r'(?s)step +continue the step of users.*"flotilla:sorting": put')

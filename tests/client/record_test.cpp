@@ -28,17 +28,6 @@ TEST_CASE("a status arrives as it was sent") {
   CHECK(detail::cause_of(*received->refusing).has(detail::Cause::file_limit));
 }
 
-TEST_CASE("the release of a member that does not report it follows from its fields") {
-  const auto release_with = [](std::string_view field) {
-    std::string record;
-    Encoder(record).bytes(field).bytes(encode_record(std::string("7.8.9")));
-    return decode_record<Status>(encode_record(record)).value().release;
-  };
-  CHECK(release_with("listen") == "1.0");
-  CHECK(release_with("not_ready") == "1.1");
-  CHECK(release_with("release") == "7.8.9");
-}
-
 namespace {
 
 struct AnyField {

@@ -31,7 +31,7 @@ These are the fields of `Options`, which you can also [set on the command line](
 
 # The header must keep its fields in their released order, so it cannot group them by purpose.
 OPTION_GROUPS = {
-    "Forming a cluster": "data_dir listen advertise cluster join join_as_learner bootstrap found cluster_id",
+    "Forming a cluster": "data_dir listen advertise cluster join join_as_learner bootstrap cluster_id",
     "Security": "secret_file certificate_file key_file authority_file plain_text",
     "Leadership and failover": "election_timeout heartbeat_interval priority replace_dead_voter_after",
     "Calls and reads": """command_timeout request_memory entry_bytes_max pending_calls_max readers_max query_threads

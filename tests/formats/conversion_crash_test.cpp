@@ -87,7 +87,7 @@ class Image {
     const auto entries = log->read(log->first_index(), 1u << 30).value();
     for (const raft::Entry& entry : entries) {
       text += fmt::format(" {}.{}.{}{}", entry.index.value, entry.term.value, entry.time,
-                          entry.is_of_0_1() == is_old ? " with a wrong mark" : "");
+                          entry.is_converted() == is_old ? " with a wrong mark" : "");
     }
     const auto checkpoint = state::read_checkpoint(data / "state", files);
     if (!checkpoint) return checkpoint.error().message();

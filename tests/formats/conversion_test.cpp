@@ -12,6 +12,7 @@
 #include <doctest/doctest.h>
 
 #include "datadir/conversion.hpp"
+#include "flotilla/rules_of_0_1.hpp"
 #include "formats/old_set.hpp"
 #include "repair/doctor.hpp"
 #include "support/eventually.hpp"
@@ -147,6 +148,28 @@ TEST_CASE("a closed and a killed directory of 0.1.0 open whole, and go on by tod
     CHECK(repair::examine(options.data_dir, {}).sound());  // this verifies the new checksums
     db = DB::open(options, todays_commands()).value();
     CHECK((contents_of(db) == later));
+  }
+}
+
+TEST_CASE(
+    "a killed program that was built with FLOTILLA_API=0 opens whole, and needs its rules only to run entries again") {
+  for (const bool has_redo_log : {true, false}) {
+    for (const bool is_wrapped : {true, false}) {
+      CAPTURE(has_redo_log);
+      CAPTURE(is_wrapped);
+      const test::TempDir dir;
+      const Options options = copy_of("api_0", dir);
+      if (!has_redo_log) fs::remove_all(options.data_dir / "redo");
+      auto db = DB::open(options, is_wrapped ? with_rules_of_0_1(todays_commands()) : todays_commands());
+      if (!is_wrapped && !has_redo_log) {
+        REQUIRE_FALSE(db);
+        CHECK(db.error() == Errc::diverged);
+        continue;
+      }
+      REQUIRE_MESSAGE(db, db.error().message());
+      CHECK((contents_of(*db) == text_of(recorded("api_0.txt"))));
+      CHECK(db->command("refuse", {"error"}).get().error() == (is_wrapped ? Errc::overloaded : Errc::command_failed));
+    }
   }
 }
 

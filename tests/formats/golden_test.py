@@ -7,6 +7,8 @@ import json
 import operator
 import pathlib
 import re
+import socket
+import subprocess
 import sys
 import tarfile
 import tempfile
@@ -16,7 +18,7 @@ sys.dont_write_bytecode = True
 import contents
 import wire
 import workload
-from program import Member, Program, wait_until
+from program import PATIENCE, Member, Program, wait_until
 from record import BEGIN, FOLLOWER_OPTIONS, LEADER_OPTIONS, SETS, SOON, has_key, unread_events
 from wire import ADMINISTRATION, CLIENTS, CONSENSUS, FOLLOWER, FORWARDING, HELLO, LEADER, SNAPSHOTS, number
 
@@ -185,6 +187,25 @@ class Golden:
             for old, new in zip(self.expected['steps'], workload.run(member, self.expected['steps'])):
                 self.assertEqual(old, new, old['words'][:5])
 
+
+class OfFirstMajor(Golden):
+    def test_recorded_members_and_clients_are_refused_with_the_reason(self):
+        def told(member, *messages):
+            with socket.create_connection(('127.0.0.1', member.port), timeout=PATIENCE) as connection:
+                connection.sendall(bytes([messages[0].kind[0]]) + b''.join(one.raw for one in messages))
+                heard = b''
+                while b'members or clients of 1.x' not in heard:
+                    part = connection.recv(4096)
+                    self.assertTrue(part, heard)
+                    heard += part
+        with self.member('leader', *LEADER_OPTIONS) as member:
+            member.wait()
+            told(member, next(one for one in wire.load(self.files / 'requests.wire') if one.kind[1] == HELLO and not one.answers))
+            asked = [one for one in wire.load(self.files / 'clients.wire') if not one.answers]
+            told(member, asked[0], next(one for one in asked if one.type != 1))
+
+
+class OfThisMajor(Golden):
     def play(self, player, member, address):
         """Plays the other side for the member that had this address."""
         for message in player.recorded:
@@ -235,7 +256,7 @@ class Golden:
             wait_until('a sound backup has arrived', has_backup)
 
 
-class Newest(Golden):
+class Newest(OfThisMajor):
     def test_the_set_has_every_command_that_writes(self):
         with self.member('new') as member:
             member.wait()
@@ -244,15 +265,20 @@ class Newest(Golden):
                 writing = set(workload.as_text(client.ask('COMMAND', 'LIST', 'FILTERBY', 'ACLCAT', 'write')))
         registered = set(re.findall(r'/commands/(\w+)', ' '.join(paths)))
         logged = set(re.findall(r'UTC  (\w+)', self.program.run('log', '--last', 100_000, self.files / 'closed')))
-        self.assertEqual(registered | {'__consumers'}, {name.removesuffix('_1') for name in logged})  # of _1.2
+        self.assertEqual(registered | {'__consumers'}, logged)
         called = {'|'.join(step['words'][:count]).lower() for step in self.expected['steps'] for count in (1, 2)}
         self.assertEqual(writing - called, {'migrate'})  # it is always refused
 
 
 def load_tests(loader, *_):
-    archives = sorted(SETS.glob('*.tar.xz'), key=lambda file: [int(part) for part in re.findall(r'\d+', file.name)])
+    archives = sorted(SETS.glob('*.tar.xz'))
     archives.remove(SETS / '0.1.0.tar.xz')  # it had no server, so conversion_test.cpp opens this set
-    kinds = {**dict.fromkeys(archives, Golden), archives[-1]: Newest}
+    kinds = {file: OfFirstMajor if file.name.startswith('1.') else OfThisMajor for file in archives}
+    newest = SETS / (Program(sys.argv[1]).run('--version').split()[1] + '.tar.xz')
+    if not newest.exists():  # the formats may change until the release, so this build records its own set
+        newest = pathlib.Path(scratch.name, newest.name)
+        subprocess.run([SETS.with_name('record.py'), *sys.argv[1:3], newest], check=True)
+    kinds[newest] = Newest
     cases = (type(file.name, (kind, unittest.TestCase), {'archive': file}) for file, kind in kinds.items())
     return unittest.TestSuite(map(loader.loadTestsFromTestCase, cases))
 
@@ -260,4 +286,5 @@ def load_tests(loader, *_):
 if __name__ == '__main__':
     if len(sys.argv) < 3:
         sys.exit(__doc__)
+    scratch = tempfile.TemporaryDirectory()
     unittest.main(argv=sys.argv[:1] + sys.argv[3:])

@@ -93,34 +93,6 @@ def check_golden(program, files):
         require(keys == {event['key'] for event in events}, f'the {branch} branch has the rows {keys}')
 
 
-def check_beside_1_1(old, new, files):
-    """Both releases share an archive, accept each other's positions, and continue each other's journals."""
-    files.mkdir(exist_ok=True)
-    options = ('--journal', files / 'archive', *OPTIONS)
-    with Member(old, files / 'first', *options) as first:
-        first.wait()
-        first.run('consumer', 'create', 'c', '--table', 't')
-        put(first, 'a')
-        with Member(new, files / 'second', '--join', first.address, '--learner', *options) as second:
-            for count, program in enumerate((old, new, old), 2):
-                first.close()
-                first.start(program)
-                put(first, str(count))
-                second.wait()
-                for one, other in (first, second), (second, first):
-                    events, position = unread(one)
-                    require(len(events) == count and unread(other, position)[0] == [], 'the members have other events')
-                    require(position.count('-') == (2 if program is new else 1), f'{position} has the wrong form')
-                wait_for_journal(first, lambda journal: journal['entries_behind'] == journal['gaps'] == 0)
-                if program is new:
-                    first.run('consumer', 'create', 'd')
-                    first.run('put', 'other', 'k', 'v')
-                    require('other' in old.run('follow', 'd', '--once', '-c', first.address), 'an old client fails')
-    for name, program in ('old', old), ('new', new):
-        program.run('verify', files / 'archive')
-        program.run('restore', files / 'archive', files / name)
-
-
 if __name__ == '__main__':
     with tempfile.TemporaryDirectory() as directory:
         arguments = Program(sys.argv[1]), pathlib.Path(directory)

@@ -8,9 +8,6 @@ test('formats_history', find_program('history.py'), args: flotilla_program, env:
      suite: 'system', timeout: 120)
 test('formats_transactions', find_program('transactions.py'), args: [flotilla_program, chaos_clock],
      env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'system', timeout: 120)
-# This build plays both parts here, so that `./dev upgrade` still works when a release needs it.
-test('formats_upgrade', find_program('upgrade.py'), args: [flotilla_program, flotilla_program], suite: 'system', timeout: 300)
-# `./dev upgrade` also compiles this against release 1.1, for schema_upgrade.py.
 accounts = executable('accounts', 'accounts.cpp', link_with: cli_lib, include_directories: lib_include, dependencies: db_dep,
                       cpp_args: '-O0', build_by_default: false)
 if sqlite_dep.found()
@@ -21,7 +18,9 @@ if sqlite_dep.found()
 endif
 test('formats_unconfirmed', find_program('unconfirmed.py'), args: accounts, env: {'PYTHONDONTWRITEBYTECODE': '1'},
      suite: 'system', timeout: 120)
-configure_file(input: 'sets/0.1.0.tar.xz', output: '0.1.0.tar.xz', copy: true)  # for the next test
+# For the next test:
+configure_file(input: 'sets/0.1.0.tar.xz', output: '0.1.0.tar.xz', copy: true)
+configure_file(input: '0.1.0/api_0.tar.xz', output: 'api_0.tar.xz', copy: true)
 test('formats_conversion',
      executable('test_conversion', 'conversion_test.cpp', 'conversion_crash_test.cpp', objects: memory_files,
                 link_with: standard_lib, include_directories: lib_include, dependencies: [db_dep, test_dep]),
@@ -29,6 +28,6 @@ test('formats_conversion',
 test('formats_programs', find_program('programs_test.py'), args: [meson.project_build_root(), cpp.cmd_array()],
      depends: [flotilla_lib, flotilla_testing_lib, flotilla_shared, flotilla_program], suite: ['system', 'release'], timeout: 1200, priority: 1,
   env: {'TEST_APT': 'netcat-openbsd patch redis-tools'})
-# One example of each release, so that CI shows a broken program at once.
+# One example of the previous release, so that CI shows a broken program at once.
 test('formats_examples', find_program('programs_test.py'), args: [meson.project_build_root(), cpp.cmd_array(), '-k', 'one_example'],
      depends: [flotilla_lib, flotilla_testing_lib], suite: 'system', timeout: 300, priority: 1)

@@ -1,6 +1,8 @@
 // The directories that version 0.1.0 wrote; see README.md.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <cstdlib>
 #include <filesystem>
 #include <stdexcept>
@@ -17,10 +19,11 @@ namespace flotilla::golden {
 /// A file or directory of the set. It must not be changed.
 inline std::filesystem::path recorded(const std::string& name) {
   static const test::TempDir unpacked;
-  static const std::string archive = std::filesystem::canonical("/proc/self/exe").parent_path() / "0.1.0.tar.xz";
-  static const int status =
-      std::system(fmt::format("python3 -m tarfile -e '{}' '{}'", archive, unpacked.path().string()).c_str());
-  if (status != 0) throw std::runtime_error(archive + " could not be unpacked");
+  static const bool is_unpacked = std::ranges::all_of(std::array{"0.1.0.tar.xz", "api_0.tar.xz"}, [](const char* file) {
+    const std::string archive = std::filesystem::canonical("/proc/self/exe").parent_path() / file;
+    return std::system(fmt::format("python3 -m tarfile -e '{}' '{}'", archive, unpacked.path().string()).c_str()) == 0;
+  });
+  if (!is_unpacked) throw std::runtime_error("the golden files could not be unpacked");
   return unpacked / name;
 }
 
@@ -28,7 +31,7 @@ inline std::string text_of(const std::filesystem::path& file) {
   return files::read_file(files::posix_file_system(), file).value();
 }
 
-/// These tests do not use FLOTILLA_API=0. So only the mark of an entry can make a command follow the old rules.
+/// Without with_rules_of_0_1(), only the mark of an entry can make a command follow the old rules.
 inline Commands todays_commands() {
   return commands("draw@2@");
 }

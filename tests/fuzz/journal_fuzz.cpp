@@ -60,7 +60,7 @@ void redo(const journal::Volume& volume) {
                        record.time,
                        0,
                        {nullptr, bytes},
-                       record.is_of_0_1 ? raft::Entry::revision_of_0_1 : std::uint16_t{0}});
+                       record.is_converted ? raft::Entry::converted_revision : std::uint16_t{0}});
     return true;
   });
   static_cast<void>(store->apply(entries));

@@ -187,7 +187,6 @@ Consensus::Events consensus_events() {
       .message =
           [](const raft::Message& message) { check(message.from == stranger.node_id && message.to == member.node_id); },
       .clock = [](NodeId, std::uint64_t) {},
-      .mark = [](NodeId, const DigestAt&) {},
       .copy_wanted = [](NodeId, Index) {},
       .shortage = [](NodeId, std::optional<Errc>) {},
       .fenced = [](NodeId, bool) {},

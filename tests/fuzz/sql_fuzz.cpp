@@ -55,7 +55,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   try {
     const sql::TypedStatement typed = sql::with_types(text, {relations, parameters});
     if (parameters_in(typed.text) != parameters_in(text)) std::abort();
-  } catch (const detail::Rejected&) {
+  } catch (const model::Rejected&) {
     return 0;
   }
   return 0;

@@ -46,7 +46,7 @@ struct TableCode {
   std::function<Result<Page>(const ReadTxn&, const std::string&)> select;
   std::vector<Order> orders;  ///< the first is that of the keys
   /// Lets a transaction write or remove a row.
-  std::function<void(detail::Transaction&, Id, const std::optional<Facts>&)> stage = {};
+  std::function<void(model::Transaction&, Id, const std::optional<Facts>&)> stage = {};
 };
 
 /// What an edit has to do with the data.

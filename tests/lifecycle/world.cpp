@@ -37,7 +37,7 @@ testing::ClusterOptions World::draw_options(std::uint64_t seed) {
   if (draw(3) == 0) options.check_interval = 1s;
   if (draw(2) == 0) {
     options.write_buffer_bytes = 4096u << draw(6);
-    say(fmt::format("the members have write buffers of {} bytes", options.write_buffer_bytes));
+    say(fmt::format("the members have write buffers of {} bytes", *options.write_buffer_bytes));
     count("stories with a write buffer");
   }
   // A member that diverges repairs itself, so a later look at its data would miss that.
@@ -179,7 +179,7 @@ Result<Bytes> World::call(std::size_t member, std::string_view command, const st
   return *result;
 }
 
-Result<void> World::migrate(std::size_t member, detail::MigrateOptions options) {
+Result<void> World::migrate(std::size_t member, model::MigrateOptions options) {
   options.timeout = 1min;
   Result<void> result;
   with_planned_crash(20ms, [&] { result = cluster_->migrate(member, options); });

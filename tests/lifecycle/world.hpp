@@ -79,7 +79,7 @@ class World {
   Result<Bytes> call(std::size_t member, std::string_view command, const std::vector<Bytes>& args,
                      CallOptions options = {});
   /// Migrates again if the member crashes.
-  Result<void> migrate(std::size_t member, detail::MigrateOptions options = {});
+  Result<void> migrate(std::size_t member, model::MigrateOptions options = {});
 
   void wait_until(const std::string& what, const std::function<bool()>& is_done);
   /// Waits until the member has applied all that any member has acknowledged or shown.

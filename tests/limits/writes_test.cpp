@@ -153,7 +153,7 @@ TEST_CASE("Writes of one command") {
   Stage stage = Stage::empty;
   for (const std::string operation : {"insert", "replace", "delete"}) {
     CAPTURE(operation);
-    subject.open(2 * gib + subject.options.write_buffer_bytes * 5 / 2);  // empties the buffer, and ends a bypass
+    subject.open(2 * gib + *subject.options.write_buffer_bytes * 5 / 2);  // empties the buffer, and ends a bypass
     if (stages.at(operation) == stages.at(beyond)) {
       const Result<Bytes> refused = db.command("write", {operation, "beyond"}).get();
       subject.refuses(refused, Errc::command_failed);

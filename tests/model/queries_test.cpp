@@ -28,7 +28,7 @@ struct Gate {
 };
 
 template <class Database, class R>
-std::future<Result<R>> start(Database& database, const detail::QueryCall<R>& call,
+std::future<Result<R>> start(Database& database, const model::QueryCall<R>& call,
                              const model::QueryOptions& options = {}) {
   std::promise<Result<R>> promise;
   auto future = promise.get_future();

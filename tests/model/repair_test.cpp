@@ -1,6 +1,5 @@
 // An index equals its rows through every edit, and no step takes away what a command, a timer or a reader relies on.
 #include "model/life.hpp"
-#include "model/stored_format.hpp"
 #include "state/rows/rows.hpp"
 #include "state/schema/schema_access.hpp"
 #include "state/txn/database.hpp"
@@ -81,17 +80,14 @@ TEST_CASE("the step of a layout repairs an index that the start took for sound, 
   for (const auto& [edit, writes] : {std::pair(absolute, false), {positive, false}, {absolute, true}}) {
     unseen = exact;
     Life db(shop(items(by_price(unseen_price))));
-    use_format_of_1_2(db);
     REQUIRE_OK(db.call(0, fill, 200));
     REQUIRE_OK(db.open(shop(items(layout_with([](Item item) { return item; }), by_price(unseen_price)))));
     unseen = edit;
     db.begin_step(0, {}, 10);
     REQUIRE(db.run_until([&] { return db.status(0).steps.at(0).rows_done > 0; }));
-    CHECK(format_of(db.txn()) == 7);
     if (writes) REQUIRE_OK(db.call(0, set, 100, 1000));
     REQUIRE_OK(db.migrate(0));
     REQUIRE_OK(db.settle());
-    CHECK(format_of(db.txn()) == 6);
   }
 }
 
@@ -103,7 +99,7 @@ TEST_CASE("an index that differs is built again, whoever notices it") {
   CHECK_SAYS(db.migrate(0, {.rebuild = {"by_price"}}), "there is no index by_price to rebuild");
   REQUIRE_OK(db.migrate(0, {.rebuild = {"items.by_price"}}));
   REQUIRE_OK(db.settle());
-  detail::MigrateOptions options;
+  model::MigrateOptions options;
   unseen = absolute;
   SUBCASE("an administrator") {
     options.rebuild = {"items.by_price"};

@@ -2,7 +2,6 @@
 #include "base/declarations.hpp"
 #include "flotilla/model/recorded.hpp"
 #include "model/life.hpp"
-#include "model/stored_format.hpp"
 #include "state/rows/rows.hpp"
 #include "state/txn/database.hpp"
 #include "state/txn/table_access.hpp"
@@ -74,7 +73,6 @@ struct Library : Life {
     begin_step(0, {}, 10);
     REQUIRE(run_until([&] { return status(0).steps.at(0).rows_done > 0; }));
   }
-  std::uint32_t format() { return format_of(txn()); }
 };
 
 struct Team {
@@ -193,27 +191,22 @@ TEST_CASE("a cascade that is interrupted fails its command, even if that goes on
   REQUIRE_OK(db.verify());
 }
 
-TEST_CASE("rules are added to a filled table and dropped again, and only they raise the format") {
+TEST_CASE("rules are added to a filled table and dropped again") {
   Library db(library(books_with()), 3);
-  use_format_of_1_2(db);
   db.upgrade(library(books));
   REQUIRE_OK(db.call(0, put, 150, {9, 0}));
-  CHECK(db.format() == 6);
   CHECK_THROWS_WITH(books(db.txn()).total(worth, 1), doctest::Contains("has not built it"));
   CHECK_SAYS(db.migrate(0), "the row 150 of books needs the row 9 of shelves");
-  CHECK(db.format() == 7);
   REQUIRE_OK(db.call(0, put, 150, {2, 0}));
   CHECK_SAYS(db.migrate(0), "the row 150 of books does not pass the check is_priced");
   REQUIRE_OK(db.call(0, put, 150, {2, 7}));
   REQUIRE_OK(db.migrate(0));
-  CHECK(db.format() == 7);
   CHECK(books(db.txn()).total(worth, 2).sum == 56);
   CHECK_SAYS(db.open(library(books_with())), "pass its declaration to model::dropped()");
 
   db.upgrade(library(books_without_rules));
   CHECK_SAYS(db.call(0, put, 1, {1, 0}), "violated");
   REQUIRE_OK(db.migrate(0));
-  CHECK(db.format() == 6);
   CHECK(db.txn().table("books.worth").empty());
   db.upgrade(library(books_with()));
   REQUIRE_OK(db.call(0, put, 1, {9, 0}));
@@ -392,7 +385,6 @@ TEST_CASE_FIXTURE(Library, "a target gets new keys only if its references are re
 }
 
 TEST_CASE_FIXTURE(Library, "tables are dropped with their rules") {
-  use_format_of_1_2(*this);
   CHECK_SAYS(open(Commands().add(shelves, model::dropped("books"))), "instead of the name");
   SUBCASE("both") {
     upgrade(Commands().add(model::dropped(shelves), model::dropped(books)));
@@ -402,13 +394,7 @@ TEST_CASE_FIXTURE(Library, "tables are dropped with their rules") {
   }
   REQUIRE_OK(migrate(0));
   CHECK(txn().table("books.worth").empty());
-  CHECK(format() == 6);
   REQUIRE_OK(settle());
-}
-
-TEST_CASE_FIXTURE(Library, "tools get the rules in a form that release 1.1 can decode") {
-  CHECK(!state::decode_stored_table(detail::SchemaRows::of(txn(), "books").at(1)).value().rule_list);
-  CHECK(model::recorded_tables(txn(), "books").value().at(0).references().at(0).target == "shelves");
 }
 
 }  // namespace

@@ -50,8 +50,8 @@ TEST_CASE("live queries with other arguments or tokens get their own results") {
   DB& db = cluster[0];
   const auto as = [&](const char* name) {
     std::promise<Result<model::Caller>> found;
-    model::sign_in(db, model::create_token(db, name, {.queries = {"shown"}}).value(),
-                   [&](Result<model::Caller> caller) { found.set_value(std::move(caller)); });
+    model::authenticate_token(db, model::create_token(db, name, {.queries = {"shown"}}).value(),
+                              [&](Result<model::Caller> caller) { found.set_value(std::move(caller)); });
     return model::QueryOptions{.caller = found.get_future().get().value()};
   };
   const auto first_of = [](Screen& screen) { return screen.heard.first().value().value; };

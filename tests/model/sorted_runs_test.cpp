@@ -6,7 +6,6 @@
 #include "base/random.hpp"
 #include "model/life.hpp"
 #include "model/shop.hpp"
-#include "model/stored_format.hpp"
 #include "state/migration/throttle.hpp"
 #include "state/rows/rows.hpp"
 #include "state/runs/chunk.hpp"
@@ -106,7 +105,6 @@ TEST_CASE("a log-structured index reports its entries as writes, stores chunks, 
   CHECK(chunks_of(txn).get(state::runs::manifest_key) == Bytes("\x92\1\x91\x94\1\1\0\0", 8));
   CHECK(chunks_of(txn).get(Bytes(7, '\0') + '\1' + writes[1].key) ==
         Bytes("\6\0\x0d\0\x0f\0", 6) + writes[1].key + writes[1].value);
-  CHECK(format_of(txn) == 7);
   CHECK_SAYS(db.run([](WriteTxn& command) { command.table("notes.runs").put("a", "b"); }), "stored schema");
 }
 
@@ -130,7 +128,6 @@ struct Building : Life {
   static constexpr Command<void()> wipe{"wipe"};
 
   explicit Building(const Options& options = {}) : Life(shop::program<bare, shop::UserV1>(), 1, options) {
-    use_format_of_1_2(*this);
     REQUIRE_OK(call(0, shop::fill, 0, 300));
     upgrade(shop::program_1().add(wipe, [](WriteTxn& txn) { shop::users_1(txn).clear(); }));
     begin_step(0);
@@ -143,14 +140,12 @@ struct Building : Life {
   }
   void check_ended() {
     REQUIRE_OK(settle());
-    CHECK(format_of(txn()) == 6);
     CHECK(txn().table(state::sorting_table).empty());
   }
 };
 
 TEST_CASE("a sorted build appends in order, survives a power loss, and needs format 7 only while it runs") {
   Building db({.write_buffer_bytes = 1 << 20});
-  CHECK(format_of(db.txn()) == 7);
   db.close(0);
   REQUIRE_OK(db.start(0));
   db.lose_power(0);
@@ -201,7 +196,6 @@ TEST_CASE("dropping an index during its sorted build frees the scratch table") {
   db.close(0);
   db.set_program(0, shop::program<without, shop::UserV1>().add(Building::wipe, [](WriteTxn&) {}));
   REQUIRE_OK(db.start(0));
-  REQUIRE(format_of(db.txn()) == 7);
   REQUIRE_OK(db.migrate(0));
   db.check_ended();
 }
@@ -209,7 +203,7 @@ TEST_CASE("dropping an index during its sorted build frees the scratch table") {
 TEST_CASE("the adaptive pace takes a small share of the time, whatever rows and round trips cost") {
   for (const std::int64_t row_cost : {1, 20}) {
     for (const std::int64_t round_trip : {200, 8000}) {
-      state::Throttle throttle{.rows_per_second = model::MigrateOptions::adaptive, .adaptation = state::Adaptation()};
+      state::Throttle throttle{.rows_per_second = 4000, .adaptation = state::Adaptation()};
       std::int64_t now = 0, worked = 0;
       for (std::uint64_t entry = 10; entry < 10'000; entry += 10) {
         const std::int64_t cost =

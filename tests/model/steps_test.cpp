@@ -3,7 +3,6 @@
 #include <map>
 
 #include "model/shop.hpp"
-#include "model/stored_format.hpp"
 #include "state/migration/steps.hpp"
 #include "state/migration/throttle.hpp"
 #include "state/rows/rows.hpp"
@@ -28,23 +27,18 @@ struct Alone : testing::Cluster {
     return &lines;
   }
   ReadTxn txn() const { return read(0).value(); }
-  std::uint32_t format() const { return format_of(txn()); }
 };
 
-TEST_CASE("a database of format 5 keeps it and all its bytes until it migrates") {
+TEST_CASE("a database keeps all its bytes until it migrates") {
   Alone old_one(20), new_one(20, program_2());
-  CHECK(new_one.format() == 8);
-  use_format_of_1_2(new_one);
   const auto pairs_of = [](const ReadTxn& txn) {
     std::vector<std::pair<Bytes, Bytes>> pairs;
     for (const auto [key, value] : txn.table("users").all()) pairs.emplace_back(key, value);
     return std::pair(txn.tables(), pairs);
   };
   CHECK(pairs_of(old_one.txn()) == pairs_of(new_one.txn()));
-  CHECK(new_one.format() == 5);
   CHECK(new_one.status(0).steps.size() == 4);
   REQUIRE_OK(new_one.migrate(0));
-  CHECK(new_one.format() == 6);
   CHECK(new_one.status(0).steps.empty());
   const ReadTxn txn = new_one.txn();
   CHECK(txn.table("users").get(encode_key(3)) ==

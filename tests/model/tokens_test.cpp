@@ -33,7 +33,8 @@ class Wire {
 
   /// Returns the first answer; `closed` if the member ends the connection instead.
   Result<Bytes> ask(Ask ask, std::string_view body) {
-    const std::string request = client::encode(client::RequestHead{1}) + std::string(body);
+    const client::RequestHead head{1, ask == Ask::hello ? client::protocol_version : client::RequestHead::no_timeout};
+    const std::string request = client::encode(head) + std::string(body);
     for (const SharedBytes& part : net::to_wire(net::to_frame(static_cast<std::uint8_t>(ask), request)))
       static_cast<void>(stream_.write(part.view()));
     while (true) {
@@ -43,8 +44,6 @@ class Wire {
       const auto frame = reader_.next(rest);
       if (!frame) continue;
       Decoder in(frame->body.view());
-      Decoder head(in.rest().substr(sizeof(std::uint64_t)));
-      CHECK_FALSE(decode_error_head(head).causes);  // like older clients, this one has not asked for them
       return client::decode_result(in);
     }
   }
@@ -84,7 +83,6 @@ std::vector<Request> all_requests(const Address& address) {
       {Ask::command, command("put", {"t", "k", "v"}), {"writer", "wild"}},
       {Ask::command, command("put", {"u", "k", "v"}), {"wild"}},
       {Ask::command, command("put", {"flotilla:tokens", "k", "v"}), {}},
-      {Ask::command, command("__tokens", state::revocation_args("missing")), admin},
       {Ask::command, command("__tokens_1.2", state::revocation_args("missing")), admin},
       {Ask::command, command("put", {"consumer:c", "k", "v"}), {"wild"}},
       {Ask::command, command("__schema", {"x"}), admin},
@@ -301,7 +299,7 @@ TEST_CASE("a command that follows the revocation in the log does not run") {
   DB& db = cluster[0];
   const model::Caller alice = caller_of(db, model::create_token(db, "alice", {.commands = {"sign"}}).value());
   auto held = db.command("hold", {});
-  auto revoked = db.command("__tokens", state::revocation_args("alice"));
+  auto revoked = db.command(tokens_command, state::revocation_args("alice"));
   auto late = db.command(sign("k"), {.caller = alice});
   sent.set_value();
   CHECK(fails_with(late.get(), Errc::invalid_argument, "revoked"));
@@ -328,7 +326,7 @@ TEST_CASE("a revocation ends the token's subscriptions and live queries, also on
     return !state && model::is_denied(state.error());
   };
   test::eventually([&] { return before > 0 && idle.connected() && is_denied(other); });
-  auto revoked = cluster[1].command("__tokens", state::revocation_args("alice"));
+  auto revoked = cluster[1].command(tokens_command, state::revocation_args("alice"));
   REQUIRE_OK(revoked.get());
   put(cluster[1], "t", "k", "after");
   CHECK(model::is_unknown_token(heard.until_error()));
@@ -407,7 +405,7 @@ TEST_CASE("a token replaces the secret, with TLS if the client has the authority
   CHECK_FALSE(Client::open(options).value().query(who_asks(), {.timeout = 200ms}));
 }
 
-TEST_CASE("tokens are refused while a voter's program lacks them") {
+TEST_CASE("a voter whose program lacks tokens checks their calls like the others, but none can be created") {
   test::Cluster cluster(3, patient, with_tokens());
   const model::Caller alice =
       caller_of(cluster[0], model::create_token(cluster[0], "alice", {.commands = {"sign"}}).value());
@@ -417,8 +415,11 @@ TEST_CASE("tokens are refused while a voter's program lacks them") {
   put(cluster[2], "t", "k", "v");  // so its commands are recorded
   REQUIRE_OK(cluster[0].transfer_leadership(cluster.id(0), {.timeout = patience}).get());
   CHECK(fails_with(model::create_token(cluster[0], "bob", {}), Errc::unknown_command, "every voter has model::tokens"));
-  CHECK(fails_with(cluster[0].call(sign("k"), {.caller = alice}), Errc::unknown_command,
-                   "every voter has model::tokens"));
+  REQUIRE_OK(cluster[0].call(sign("signed"), {.caller = alice}));
+  CHECK(model::is_denied(cluster[0].command("put", {"t", "k", "denied"}, {.caller = alice}).get().error()));
+  REQUIRE_OK(cluster[2].barrier().get());
+  CHECK(cluster[2].get("signed", "signed").value() == cluster[0].get("signed", "signed").value().value());
+  CHECK(cluster[2].get("t", "k").value() == "v");
   Client client = client_with({cluster.options(2).listen}, "flt_alice_" + std::string(64, '0'));
   CHECK(fails_with(client.query(who_asks(), {.timeout = 200ms}), Errc::no_leader, "Only members with model::tokens"));
   cluster.stop(2);
@@ -501,7 +502,7 @@ TEST_CASE("a rotation refuses no call through a member that has not yet applied 
 TEST_CASE("an expired token reads nothing, even while log time stands still") {
   Commands commands = with_tokens();
   commands.add("rotate_without_timer", [](WriteTxn& txn, const Args& args) {
-    auto rotated = state::change_tokens_1_2(txn, args, state::Eviction::oldest);
+    auto rotated = state::change_tokens(txn, args, {});
     txn.cancel(txn.timers().at(0).id);
     return rotated;
   });
@@ -514,14 +515,11 @@ TEST_CASE("an expired token reads nothing, even while log time stands still") {
                    "the named token has expired"));
 }
 
-TEST_CASE("an expired token is called so after its removal, in words that each client knows") {
+TEST_CASE("an expired token is called so after its removal") {
   test::Cluster cluster(1, patient, with_tokens());
   const std::string token = model::create_token(cluster[0], "alice", {}, 1ms).value();
   test::eventually([&] { return model::list_tokens(cluster[0]).value().empty(); });
   CHECK(fails_with(client_with(cluster.addresses(), token).query(who_asks), Errc::invalid_argument, "has expired"));
-  StreamMux mux = StreamMux::open({}).value();
-  Wire old(mux, cluster.addresses()[0], net::token_clients_tag);
-  CHECK(fails_with(old.ask(Ask::hello, token), Errc::invalid_argument, "the named token is unknown or revoked"));
 }
 
 TEST_CASE("expiry ends an idle subscription, and frees the name") {
@@ -532,40 +530,6 @@ TEST_CASE("expiry ends an idle subscription, and frees the name") {
   REQUIRE_OK(model::rotate_token(cluster[0], "alice", {1h, 50ms}));
   test::eventually([&] { return !idle.connected() && model::list_tokens(cluster[0]).value().empty(); });
   REQUIRE_OK(model::create_token(cluster[0], "alice", {}));
-}
-
-TEST_CASE("an entry that release 1.1 applies knows nothing of newer tokens") {
-  testing::Scratch scratch(with_tokens());
-  const auto run = [&](std::string_view command, const std::vector<std::string>& args) {
-    return scratch.command(command, std::vector<std::string_view>(args.begin(), args.end()));
-  };
-  const std::string hash(32, '\0');
-  CHECK(fails_with(run("__tokens", state::creation_args("a", hash, {.monitor = true})), Errc::invalid_argument,
-                   "understand"));
-  REQUIRE_OK(run("__tokens_1.2", state::creation_args("a", hash, {.commands = {"sign"}}, 1h)));
-  scratch.set_caller("a");
-  CHECK(fails_with(scratch.call(sign, "k"), Errc::invalid_argument, "revoked"));
-
-  scratch.set_caller("");
-  REQUIRE_OK(run("__tokens", state::revocation_args("a")));  // this leaves the timer
-  REQUIRE_OK(run("__tokens", state::creation_args("a", std::string(32, 'x'), {})));
-  REQUIRE_OK(scratch.pass_time(2h));
-  CHECK(scratch.get("flotilla:tokens", "a"));
-  scratch.set_caller("a");  // with the id of the first token
-  CHECK(fails_with(scratch.call(sign, "k"), Errc::invalid_argument, "revoked"));
-}
-
-TEST_CASE("a newer token calls no command while a voter lacks such tokens") {
-  test::Cluster cluster(3, patient, with_tokens());
-  const auto alice =
-      caller_of(cluster[2], model::create_token(cluster[0], "alice", {.commands = {"sign"}}, 1h).value());
-  cluster.stop(2);
-  cluster.start(2, program().add_removing("__tokens", state::change_tokens));
-  put(cluster[2], "t", "k", "v");
-  REQUIRE_OK(cluster[0].transfer_leadership(cluster.id(0), {.timeout = patience}).get());
-  CHECK(fails_with(cluster[0].call(sign("k"), {.caller = alice}), Errc::unknown_command, "release 1.2"));
-  CHECK(fails_with(model::rotate_token(cluster[0], "alice"), Errc::unknown_command, "release 1.2"));
-  REQUIRE_OK(model::revoke_token(cluster[0], "alice"));
 }
 
 }  // namespace

@@ -42,7 +42,7 @@ TEST_CASE("the layout of a record does not change") {
   Entry original{Term{2}, Index{3}, EntryType::command, 4, 0, SharedBytes("ab")};
   original.crc = 0x11223344;
   const std::string expected(
-      "\x44\x33\x22\x11\x02\0\0\0\x01\0\0\0\x02\0\0\0\0\0\0\0\x03\0\0\0\0\0\0\0\x04\0\0\0\0\0\0\0ab", 38);
+      "\x44\x33\x22\x11\x02\0\0\0\x01\x01\0\0\x02\0\0\0\0\0\0\0\x03\0\0\0\0\0\0\0\x04\0\0\0\0\0\0\0ab", 38);
   CHECK(*record_of(original) == expected);
 }
 

@@ -25,7 +25,7 @@ play_stories() (
 # run STAGE
 run() {
   local -a releases
-  # Release 0.1.0 cannot share a cluster with a later one.
+  # Release 0.1.0 had no server.
   mapfile -t releases < <(awk '/^[1-9]/ { print $2 }' tests/release/commits.txt)
   case $1 in
     records) tests/release/records.sh ;;
@@ -42,8 +42,7 @@ run() {
     install) ./dev package --core && ./dev package --from-source ;;
     containers) ./dev test --preset release containers ;;
     redis-clients) ./dev test --redis-clients --preset release ;;
-    # Only the second run has the oldest release beside this build.
-    upgrades) ./dev upgrade "${releases[@]}" && ./dev upgrade "${releases[0]}" ;;
+    upgrades) ./dev upgrade "${releases[@]}" ;;
     limits) ./dev test --preset release limits ;;
     sources) ./dev lint && tests/lint_test.sh && ./dev lint --workflows && ./dev docs && ./dev build clang ;;
     soak) run seeds 500 && run lifecycle 5000 && run crash 10000 && run chaos 30 && run fuzz 5 ;;
@@ -57,7 +56,7 @@ inputs_of() {
   local -a own
   case $1 in
     records | tests | sources) echo . && return ;;  # these also read the documents
-    upgrade | upgrades) own=(tests/formats tests/cli/fatal_commands.cpp tests/redis tests/release/commits.txt tests/dev/upgrade.sh) ;;
+    upgrade | upgrades) own=(tests/formats tests/redis tests/release/commits.txt tests/dev/upgrade.sh) ;;
     tsan)
       mapfile -t own < <(git grep --untracked -l "'threads'" -- 'tests/*/meson.build' | xargs -r dirname)
       own+=(tests/support tests/sim/member tests/lib/sql tests/bench/delay_line.hpp examples/catalog)

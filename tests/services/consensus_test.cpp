@@ -14,19 +14,17 @@ using namespace std::chrono_literals;
 
 class Member {
  public:
-  Member(testing::SimNetwork& network, testing::SimScheduler& scheduler, std::uint64_t id, std::uint16_t version)
+  Member(testing::SimNetwork& network, testing::SimScheduler& scheduler, std::uint64_t id)
       : host_(network, scheduler, "host" + std::to_string(id)),
         mux_(host_.loop, host_.transport, {}),
         hello_{.cluster_id = {1, 2},
                .node_id = NodeId{id},
                .incarnation = 1,
                .address = "host" + std::to_string(id) + ":1",
-               .earlier_sessions = {},
-               .version = version},
+               .earlier_sessions = {}},
         consensus(context_of(host_, mux_, hello_), {.wall_clock = [] { return 1u; }},
                   {.message = [](const raft::Message&) {},
                    .clock = [](NodeId, std::uint64_t) {},
-                   .mark = [](NodeId, const DigestAt&) {},
                    .copy_wanted = [](NodeId, Index) {},
                    .shortage = [](NodeId, std::optional<Errc>) {},
                    .fenced = [](NodeId, bool) {},
@@ -48,30 +46,26 @@ class Member {
 
 TEST_SUITE_BEGIN("services.consensus");
 
-TEST_CASE("a member tells its candidacy only to members whose protocol has that frame") {
+TEST_CASE("a member tells its candidacy to the other members") {
   testing::SimScheduler scheduler;
   testing::SimNetwork network{scheduler};
-  Member sender(network, scheduler, 1, 9);
-  Member old(network, scheduler, 2, 7);
-  Member current(network, scheduler, 3, 9);
-  Member without_map(network, scheduler, 4, 8);
-  sender.consensus.set_members({sender.info(), old.info(), current.info(), without_map.info()});
+  Member sender(network, scheduler, 1);
+  Member other(network, scheduler, 2);
+  sender.consensus.set_members({sender.info(), other.info()});
   scheduler.run_for(1s);
   const Candidacy candidacy{.priority = 5, .is_fit = false, .map_bytes = 1u << 20};
   sender.consensus.tell(candidacy);
   scheduler.run_for(1s);
-  CHECK(current.consensus.candidacy_of(NodeId{1}) == candidacy);
-  CHECK(without_map.consensus.candidacy_of(NodeId{1}) == Candidacy{.priority = 5, .is_fit = false});
-  CHECK(old.consensus.candidacy_of(NodeId{1}) == Candidacy{.priority = 0, .is_fit = true});
+  CHECK(other.consensus.candidacy_of(NodeId{1}) == candidacy);
 }
 
 TEST_CASE("a new member answers every member of the largest cluster") {
   testing::SimScheduler scheduler;
   testing::SimNetwork network{scheduler};
-  Member newcomer(network, scheduler, 64, 9);
+  Member newcomer(network, scheduler, 64);
   std::vector<std::unique_ptr<Member>> others;
   for (std::uint64_t id = 1; id < 64; ++id) {
-    Member& other = *others.emplace_back(std::make_unique<Member>(network, scheduler, id, 9));
+    Member& other = *others.emplace_back(std::make_unique<Member>(network, scheduler, id));
     other.consensus.set_members({other.info(), newcomer.info()});
     scheduler.run_for(100ms);
     REQUIRE(other.consensus.all_connected());

@@ -62,18 +62,13 @@ TEST_CASE("the leader receives all calls, even if they need several frames") {
   CHECK(world.leader.received == 3000);
 }
 
-TEST_CASE("a refusal has its causes only for a follower that understands them") {
-  for (const bool is_new : {false, true}) {
-    World world;
-    net::Hello hello{{1, 2}, world.follower.info.id, 1, world.follower.info.address};
-    hello.version = is_new ? 9 : 8;
-    world.follower.service.set_local(hello);
-    world.leader.refusals = {{1, 1, Errc::disk_full, "no", detail::Cause::file_limit}};
-    world.forward(world.leader, 1);
-    const Error error = world.follower.refusals.at(0).error();
-    CHECK(error == Errc::disk_full);
-    CHECK(detail::cause_of(error).has(detail::Cause::file_limit) == is_new);
-  }
+TEST_CASE("a refusal arrives with its causes") {
+  World world;
+  world.leader.refusals = {{1, 1, Errc::disk_full, "no", detail::Cause::file_limit}};
+  world.forward(world.leader, 1);
+  const Error error = world.follower.refusals.at(0).error();
+  CHECK(error == Errc::disk_full);
+  CHECK(detail::cause_of(error).has(detail::Cause::file_limit));
 }
 
 TEST_CASE("a follower cannot forward entries that only a leader may make") {

@@ -134,7 +134,7 @@ TEST_CASE("the bytes of the messages are those of PROTOCOL.md (H20)") {
   CHECK(golden(raft::VoteReply{false, true}) == "2:0001");
   CHECK(golden(raft::AppendRequest{Index{4}, Term{5}, Index{6}, {entry_of(3, 5, "hi")}}) ==
         "3:04000000000000000500000000000000060000000000000001000000"
-        "cc650ca902000000010000000300000000000000050000000000000005401e18240a06006869");
+        "e9aed75e02000000010100000300000000000000050000000000000005401e18240a06006869");
   CHECK(golden(raft::AppendReply{true, Index{4}, Index{5}, Term{6}, Index{7}, Index{8}}) ==
         "4:0104000000000000000500000000000000060000000000000007000000000000000800000000000000");
   CHECK(golden(raft::Heartbeat{Index{4}, 5}) == "5:04000000000000000500000000000000");
@@ -156,9 +156,9 @@ TEST_CASE("the example in PROTOCOL.md has the bytes that are sent (H20)") {
   std::string bytes;
   for (const SharedBytes& part : to_wire(frame)) bytes += part.view();
   CHECK(hex(bytes) ==
-        "5a00000099afec0403"
+        "5a000000e05c068c03"
         "01000000000000000200000000000000030000000000000004000000000000000200000000000000040000000000000001000000"
-        "cc650ca902000000010000000300000000000000050000000000000005401e18240a06006869");
+        "e9aed75e02000000010100000300000000000000050000000000000005401e18240a06006869");
 }
 
 TEST_CASE("an incomplete message is refused, no matter where it ends") {

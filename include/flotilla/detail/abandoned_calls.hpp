@@ -19,9 +19,9 @@ enum class PeerState : std::uint8_t {
 PeerState state_of_peer(const Stream& stream);
 
 /// These work like DB::query(), but fail with `closed` once the caller has gone.
-Result<AnswerOf<Bytes>> run_query(DB& db, std::string_view name, const std::vector<Bytes>& args,
-                                  const QueryOptions& options, const Abandoned& abandoned);
-void start_query(DB& db, std::string_view name, std::vector<Bytes> args, const QueryOptions& options,
+Result<model::Answer<Bytes>> run_query(DB& db, std::string_view name, const std::vector<Bytes>& args,
+                                       const model::QueryOptions& options, const Abandoned& abandoned);
+void start_query(DB& db, std::string_view name, std::vector<Bytes> args, const model::QueryOptions& options,
                  AnswerCompletion done, Abandoned abandoned);
 
 }  // namespace flotilla::detail

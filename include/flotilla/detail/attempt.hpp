@@ -75,7 +75,7 @@ class Attempt {
   using StopReason = std::function<std::optional<Error>()>;
 
   /// `earlier` has the checks of this attempt's reads in other snapshots.
-  Attempt(const ReadTxn& txn, const Member& member, Caller caller = {}, std::vector<ReadCheck> earlier = {});
+  Attempt(const ReadTxn& txn, const Member& member, model::Caller caller = {}, std::vector<ReadCheck> earlier = {});
   Attempt(const Attempt&) = delete;
   Attempt& operator=(const Attempt&) = delete;
   ~Attempt();

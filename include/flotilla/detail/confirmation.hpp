@@ -30,7 +30,7 @@ void when_confirmed(DB& db, const SeenState& seen, std::function<void(Result<voi
                     const CallOptions& call = {});
 /// Runs a query in the newest local state, and blocks this thread until that state is confirmed. After a barrier, that makes the
 /// query linearizable.
-Result<AnswerOf<Bytes>> query_confirmed(DB& db, std::string_view name, const std::vector<Bytes>& args,
-                                        const Caller& caller, const Abandoned& abandoned);
+Result<model::Answer<Bytes>> query_confirmed(DB& db, std::string_view name, const std::vector<Bytes>& args,
+                                             const model::Caller& caller, const Abandoned& abandoned);
 
 }  // namespace flotilla::detail

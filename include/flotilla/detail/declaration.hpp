@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "flotilla/command.hpp"
+#include "flotilla/model/needs.hpp"
 #include "flotilla/types.hpp"
 
 namespace flotilla::detail {
@@ -155,28 +156,16 @@ struct SequenceDeclaration {
   void add_to(Commands& commands) const;
 };
 
-/// What model::needs() returns.
-struct Needs {
-  std::string table;
-  std::vector<std::string> steps;       ///< the names of the needed indexes, rules and layouts, and that of the origin
-  std::string was = {};                 ///< the table's name in model::was()
-  std::vector<std::string> rules = {};  ///< the elements of `steps` that name rules
-
-  void add_to(Commands& commands, std::string_view command, unsigned version) const;
-  /// Wraps a query, so that it fails with model::NotReady until the steps are far enough.
-  void guard(QueryFn& query) const;
-};
-
 struct QueryDeclaration {
-  QueryFn run;
+  model::QueryFn run;
   std::optional<CommandTypes> types;
 };
 
 /// All that a Commands object holds besides its commands.
 struct Declarations {
   std::map<std::string, std::shared_ptr<const TableDeclaration>, std::less<>> tables;
-  std::map<std::string, bool, std::less<>> sequences;                                ///< whether each is dropped
-  std::map<std::string, std::map<unsigned, std::vector<Needs>>, std::less<>> needs;  ///< by command and version
+  std::map<std::string, bool, std::less<>> sequences;                                       ///< whether each is dropped
+  std::map<std::string, std::map<unsigned, std::vector<model::Needs>>, std::less<>> needs;  ///< by command and version
   std::map<std::string, std::shared_ptr<const QueryDeclaration>, std::less<>> queries;
   /// The standard commands, unless the program has replaced them. A token may call them on the tables that it may write.
   std::set<std::string, std::less<>> table_commands;

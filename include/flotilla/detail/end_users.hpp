@@ -12,14 +12,14 @@
 namespace flotilla::detail {
 
 /// Whether the caller has a sign-in, and sees the errors of its calls itself.
-bool is_end_user(const Caller& caller);
+bool is_end_user(const model::Caller& caller);
 /// Returns the same caller for calls that the application makes on its behalf. They get complete errors, and may pass any bytes.
-Caller through_application(const Caller& caller);
+model::Caller through_application(const model::Caller& caller);
 
 /// Returns the error as an end user may see it, and logs what it leaves out. The result passes unchanged a second time.
 Error for_end_user(DB& db, const Error& error);
 /// The same if the caller is an end user. Other callers get the error as it is.
-inline Error for_caller(DB& db, const Caller& caller, const Error& error) {
+inline Error for_caller(DB& db, const model::Caller& caller, const Error& error) {
   return is_end_user(caller) ? for_end_user(db, error) : error;
 }
 /// Returns a random text by which an operator can find an end user's error in the log.

@@ -19,7 +19,7 @@ inline constexpr std::string_view failed_timers_query = "__failed_timers";
 // Clients decode these structures, so their fields keep this order.
 
 struct FailedTimer {
-  Timer timer;
+  ReadTxn::Timer timer;
   LogTime failed_at;
   std::uint64_t index = 0;  ///< of the entry that ran it
   std::uint16_t code = 0;   ///< an Errc
@@ -34,7 +34,8 @@ struct FailedTimerPage {
 };
 
 /// Returns each argument as JSON; nullopt unless they fit `parameters`, which is the meaning of a tuple.
-inline std::optional<std::vector<std::string>> typed_arguments(const Timer& timer, std::string_view parameters) {
+inline std::optional<std::vector<std::string>> typed_arguments(const ReadTxn::Timer& timer,
+                                                               std::string_view parameters) {
   const auto types = TypeTree::parse(parameters);
   if (!types || types->parts.size() != timer.args.size()) return std::nullopt;
   std::vector<std::string> arguments;

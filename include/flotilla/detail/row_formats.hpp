@@ -15,7 +15,8 @@
 #include "flotilla/detail/declaration.hpp"
 #include "flotilla/detail/type_text.hpp"
 #include "flotilla/encoding.hpp"
-#include "flotilla/model/typed.hpp"
+#include "flotilla/model/stored.hpp"
+#include "flotilla/typed.hpp"
 
 namespace flotilla::detail {
 

@@ -44,7 +44,7 @@ struct ChangesHandler {
                 "the handler must take a `const model::Changes<Key, Row>&`");
   static constexpr std::size_t rows_per_call = 1000;
 
-  PrefixOf<Declared> followed;
+  model::PrefixOf<Declared> followed;
   Handler handler;
 
   template <class AnyNews>

@@ -148,7 +148,7 @@ struct ConsumerRequest {
   model::ReadEvents read = {};  ///< `after` is also the position to acknowledge
 };
 /// `done` runs as a Completion does.
-void ask_consumers(DB& db, const ConsumerRequest& request, const Caller& caller, CompletionOf<Bytes> done);
+void ask_consumers(DB& db, const ConsumerRequest& request, const model::Caller& caller, CompletionOf<Bytes> done);
 Result<model::EventPage> decode_event_page(Bytes answer);
 Result<std::vector<model::ConsumerInfo>> decode_consumers(const Bytes& answer);
 

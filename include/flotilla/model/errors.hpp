@@ -76,7 +76,7 @@ template <class E>
 /// Throws that error, so it also works in a nested function, and in a lambda that returns a plain value.
 template <class E>
 [[noreturn]] void raise(const E& why) {
-  throw detail::Rejected::without_data(Errc::command_failed, model::reject(why).value().message());
+  throw model::Rejected::without_data(Errc::command_failed, model::reject(why).value().message());
 }
 
 /// Returns the fields of an error of this type; nullopt for any other error. In the member's process, they are complete even if
@@ -90,9 +90,8 @@ std::optional<E> error_as(const Error& error) {
   return why;
 }
 
-/// Tables throw the following errors as this exception, before they have changed anything. A command need not catch it.
-/// Their keys are written for people, such as `(1, "alice")`. End users receive them with empty keys.
-using Rejected = detail::Rejected;
+// Tables throw the following errors as Rejected, before they have changed anything. A command need not catch that.
+// Their keys are written for people, such as `(1, "alice")`. End users receive them with empty keys.
 
 /// at(), update() or value() has found no row.
 struct Missing {

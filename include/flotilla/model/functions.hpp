@@ -16,7 +16,7 @@ struct Function {
   std::vector<std::string> parameters = {};
   std::string result = {};
   std::string shape = {};  ///< see CommandTypes::shape
-  /// The same types with notes, such as `u8{0=open;1=paid}`. Members before version 1.2 leave them empty.
+  /// The same types with notes, such as `u8{0=open;1=paid}`.
   std::vector<std::string> parameter_meanings = {};
   std::string result_meaning = {};
 
@@ -44,8 +44,8 @@ struct Functions {
   std::uint64_t entry_bytes_max = 0;  ///< the option of the member that has answered; 0 before version 1.2
 };
 
-/// These return the functions that the caller, or the client's token, may call. A member of version 1.0 answers a client with version_unsupported.
-[[nodiscard]] Result<Functions> functions_of(DB& db, const CallOptions::Caller& caller = {});
+/// These return the functions that the caller, or the client's token, may call.
+[[nodiscard]] Result<Functions> functions_of(DB& db, const model::Caller& caller = {});
 [[nodiscard]] Result<Functions> functions_of(Client& client);
 
 }  // namespace flotilla::model

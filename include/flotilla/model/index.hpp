@@ -64,6 +64,11 @@ constexpr bool has_empty_part(const std::tuple<T...>& parts) {
   return std::apply([&](const auto&... part) { return (is_empty(part) || ...); }, parts);
 }
 
+}  // namespace flotilla::detail
+
+namespace flotilla::model {
+
+/// What index() and unique() return. F are the types of its fields and functions.
 template <bool Unique, class... F>
 struct IndexOf {
   static constexpr bool is_unique = Unique;
@@ -89,14 +94,15 @@ struct IndexOf {
     return index;
   }
 
+  /// For the library.
   template <class K, class V>
   constexpr decltype(auto) keys_of(const K& key, const V& row) const {
     if constexpr (sizeof...(F) == 1) {
-      return index_part(std::get<0>(parts), key, row);
+      return detail::index_part(std::get<0>(parts), key, row);
     } else {
       return std::apply(
           [&](const F&... part) {
-            return std::tuple<decltype(index_part(part, key, row))...>{index_part(part, key, row)...};
+            return std::tuple<decltype(detail::index_part(part, key, row))...>{detail::index_part(part, key, row)...};
           },
           parts);
     }
@@ -106,16 +112,16 @@ struct IndexOf {
   void each_key(const K& key, const V& row, const Add& add) const {
     const auto add_one = [&](const auto& one) {
       KeyWriter out;
-      write_key(out, one, false);
+      detail::write_key(out, one, false);
       add(out.take());
     };
     const auto& keys = keys_of(key, row);
     using Keys = std::remove_cvref_t<decltype(keys)>;
     if constexpr (sizeof...(F) > 1) {
-      if (!is_sparse || !has_empty_part(keys)) add_one(keys);
-    } else if constexpr (!HasManyKeys<Keys>) {
+      if (!is_sparse || !detail::has_empty_part(keys)) add_one(keys);
+    } else if constexpr (!detail::HasManyKeys<Keys>) {
       add_one(keys);
-    } else if constexpr (IsOptional<Keys>) {
+    } else if constexpr (detail::IsOptional<Keys>) {
       if (keys) add_one(*keys);
     } else {
       for (const typename Keys::value_type& one : keys) add_one(one);
@@ -123,11 +129,15 @@ struct IndexOf {
   }
 };
 
+}  // namespace flotilla::model
+
+namespace flotilla::detail {
+
 struct NoKeys {
   constexpr std::optional<bool> operator()(const auto&) const { return {}; }
 };
 /// An index that is only named to be dropped.
-using NamedIndex = IndexOf<false, NoKeys>;
+using NamedIndex = model::IndexOf<false, NoKeys>;
 
 /// What the parts of an index give for one row: a key, an optional key, or a container of keys.
 template <class Index, class K, class V>
@@ -145,15 +155,11 @@ using KeyOfIndex = typename OneKey<KeysOfIndex<Index, K, V>>::type;
 template <class T>
 struct IsIndex : std::false_type {};
 template <bool Unique, class... F>
-struct IsIndex<IndexOf<Unique, F...>> : std::true_type {};
+struct IsIndex<model::IndexOf<Unique, F...>> : std::true_type {};
 
 }  // namespace flotilla::detail
 
 namespace flotilla::model {
-
-/// What index() and unique() return. F are the types of its fields and functions.
-template <bool Unique, class... F>
-using IndexOf = detail::IndexOf<Unique, F...>;
 
 /// An index in which several rows may have the same key.
 template <class First, class... More>

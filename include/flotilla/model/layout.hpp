@@ -65,10 +65,6 @@ struct DownByNames {
   }
 };
 
-struct KeepDefaults {
-  void operator()(auto&) const {}
-};
-
 /// Only for decltype: gives the parameter and the result type of a function.
 template <class R, class P>
 std::type_identity<std::pair<std::remove_cvref_t<P>, R>> types_of_function(R (*)(P));
@@ -78,7 +74,9 @@ std::type_identity<std::pair<std::remove_cvref_t<P>, R>> types_of_function(R (*)
 namespace flotilla::model {
 
 /// The default `fill` of layout(), which sets no field.
-using KeepDefaults = detail::KeepDefaults;
+struct KeepDefaults {
+  void operator()(auto&) const {}
+};
 
 /// A layout that adds fields, changes their order or widens integers, also within nested structures and containers. Each old
 /// field is copied to the new one of the same name. The others keep their defaults, unless `fill(New&)` sets them.

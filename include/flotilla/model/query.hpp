@@ -19,25 +19,26 @@
 
 #include "flotilla/answer.hpp"
 #include "flotilla/model/reader.hpp"
-#include "flotilla/model/typed.hpp"
+#include "flotilla/model/stored.hpp"
+#include "flotilla/typed.hpp"
 
-namespace flotilla::detail {
+namespace flotilla::model {
 
-/// A query with its arguments.
+/// A query with its arguments: what calling a Query returns.
 template <class R>
 struct QueryCall {
   std::string_view name;
   std::vector<Bytes> args;
 
   /// These two decode what the untyped query() returns.
-  [[nodiscard]] static Result<AnswerOf<R>> answer(const Result<AnswerOf<Bytes>>& raw) {
+  [[nodiscard]] static Result<Answer<R>> answer(const Result<Answer<Bytes>>& raw) {
     if (!raw) return fail(raw.error());
-    AnswerOf<R> decoded{R(), raw->index};
+    Answer<R> decoded{R(), raw->index};
     if (decode_value(raw->value, decoded.value)) return decoded;
     return fail(Errc::version_unsupported, "the result of the query is not of the type that this program declares");
   }
-  [[nodiscard]] static Result<R> result(const Result<AnswerOf<Bytes>>& raw) {
-    return answer(raw).map([](AnswerOf<R>&& decoded) { return std::move(decoded.value); });
+  [[nodiscard]] static Result<R> result(const Result<Answer<Bytes>>& raw) {
+    return answer(raw).map([](Answer<R>&& decoded) { return std::move(decoded.value); });
   }
 };
 
@@ -57,16 +58,17 @@ class Query<R(P...)> {
   /// Wraps `run`, which is not called if the arguments do not fit.
   template <class F>
   static QueryFn function(F run) {
-    constexpr bool fits = returns<R, const F, const ReadTxn, P...>();
+    constexpr bool fits = detail::returns<R, const F, const ReadTxn, P...>();
     static_assert(
         fits,
         "the function of a Query takes a model::Reader and the declared parameters, returns the declared result "
         "or a Result of it, and is not mutable");
     if constexpr (fits) {
-      static_assert(!narrows_arguments<F, P...>(),
+      static_assert(!detail::narrows_arguments<F, P...>(),
                     "a parameter of this function cannot hold every number that the Query declares: use the same type");
-      return
-          [run = std::move(run)](const ReadTxn& txn, const Args& args) { return run_typed<R, P...>(run, txn, args); };
+      return [run = std::move(run)](const ReadTxn& txn, const Args& args) {
+        return detail::run_typed<R, P...>(run, txn, args);
+      };
     } else {
       return {};  // so that the assertion is the only error
     }
@@ -75,20 +77,5 @@ class Query<R(P...)> {
  private:
   Command<R(P...)> signature_;
 };
-
-}  // namespace flotilla::detail
-
-namespace flotilla::model {
-
-template <class Signature>
-using Query = detail::Query<Signature>;
-/// A query with its arguments: what calling a Query returns.
-template <class R>
-using QueryCall = detail::QueryCall<R>;
-/// answer.hpp describes these.
-using QueryOptions = detail::QueryOptions;
-template <class R = Bytes>
-using Answer = detail::AnswerOf<R>;
-using LiveQuery = detail::LiveQuery;
 
 }  // namespace flotilla::model

@@ -5,7 +5,7 @@
 
 #include "flotilla/txn.hpp"
 
-namespace flotilla::detail {
+namespace flotilla::model {
 
 /// Refers to a transaction of either kind. Pass it by value.
 class Reader {
@@ -26,8 +26,4 @@ class Reader {
   const ReadTxn* read_ = nullptr;
 };
 
-}  // namespace flotilla::detail
-
-namespace flotilla::model {
-using Reader = detail::Reader;
-}
+}  // namespace flotilla::model

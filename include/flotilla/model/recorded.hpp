@@ -107,8 +107,7 @@ class RecordedTable {
   detail::JsonStyle style_ = detail::JsonStyle::stored;
 };
 
-/// These return the tables that DB::migrate() has recorded, in order of their names; with `only`, at most that one. A member of
-/// version 1.0, which has no stored schema, answers a client with version_unsupported.
+/// These return the tables that DB::migrate() has recorded, in order of their names; with `only`, at most that one.
 [[nodiscard]] Result<std::vector<RecordedTable>> recorded_tables(const ReadTxn& txn, std::string_view only = {});
 [[nodiscard]] Result<std::vector<RecordedTable>> recorded_tables(Client& client, std::string_view only = {},
                                                                  Consistency consistency = Consistency::linearizable);

@@ -18,8 +18,9 @@
 #include "flotilla/model/row_cache.hpp"
 #include "flotilla/model/rules.hpp"
 #include "flotilla/model/sequence.hpp"
-#include "flotilla/model/typed.hpp"
+#include "flotilla/model/stored.hpp"
 #include "flotilla/selection.hpp"
+#include "flotilla/typed.hpp"
 
 namespace flotilla::detail {
 
@@ -107,10 +108,10 @@ class DeclaredRows {
  public:
   DeclaredRows(const Declared& declared, const Table& rows) : declared_(&declared), open_(rows, declared.opener()) {}
 
-  Found<V> get(const K& key) const {
+  model::Found<V> get(const K& key) const {
     const Bytes bytes = stored_key(key);
     const auto row = open_.rows().get(bytes);
-    return row ? Found<V>(declared_->read_row(bytes, *row)) : Found<V>(open_.name(), encode_value(key));
+    return row ? model::Found<V>(declared_->read_row(bytes, *row)) : model::Found<V>(open_.name(), encode_value(key));
   }
   /// Returns a row that must exist. Otherwise, this throws, and a command fails with model::Missing.
 #ifdef FLOTILLA_CONST_ROWS
@@ -133,10 +134,10 @@ class DeclaredRows {
   bool empty() const {
     return size() == 0;
   }
-  Found<std::pair<K, V>> first() const {
+  model::Found<std::pair<K, V>> first() const {
     return all().first();
   }
-  Found<std::pair<K, V>> last() const {
+  model::Found<std::pair<K, V>> last() const {
     return all_backward().first();
   }
 

@@ -109,7 +109,7 @@ struct UnindexedReference {
 
   std::string_view name;
   std::string_view target;
-  IndexOf<false, F...> keys;
+  model::IndexOf<false, F...> keys;
   bool is_dropped = false;
 
   constexpr UnindexedReference cascade() const {
@@ -122,7 +122,7 @@ struct UnindexedReference {
   }
   template <class K, class V>
   static constexpr void check() {
-    TargetKeys<Key>::template check<IndexOf<false, F...>, K, V>();
+    TargetKeys<Key>::template check<model::IndexOf<false, F...>, K, V>();
   }
   template <class K, class V>
   void describe(RuleDeclaration& rule) const {
@@ -131,8 +131,8 @@ struct UnindexedReference {
 };
 
 template <class Key, bool Cascades, class... F>
-struct ReferenceOf : IndexOf<false, F...> {
-  using Index = IndexOf<false, F...>;
+struct ReferenceOf : model::IndexOf<false, F...> {
+  using Index = model::IndexOf<false, F...>;
   static constexpr RuleKind rule_kind = RuleKind::reference;
 
   std::string_view target;
@@ -311,7 +311,7 @@ struct OneGroup {
 template <class Groups, class... Amounts>
 struct TotalOf {
   static constexpr RuleKind rule_kind = RuleKind::total;
-  static constexpr bool has_groups = !std::is_same_v<Groups, IndexOf<false, OneGroup>>;
+  static constexpr bool has_groups = !std::is_same_v<Groups, model::IndexOf<false, OneGroup>>;
 
   std::string_view name;
   Groups groups;
@@ -405,9 +405,9 @@ constexpr auto check(std::string_view name, F holds) {
 template <class... Parts>
 constexpr auto total(std::string_view name, Parts... parts) {
   if constexpr (sizeof...(Parts) == 0) {
-    return detail::TotalOf<detail::IndexOf<false, detail::OneGroup>>{name, model::index(name, detail::OneGroup())};
+    return detail::TotalOf<model::IndexOf<false, detail::OneGroup>>{name, model::index(name, detail::OneGroup())};
   } else {
-    return detail::TotalOf<detail::IndexOf<false, Parts...>>{name, model::index(name, parts...)};
+    return detail::TotalOf<model::IndexOf<false, Parts...>>{name, model::index(name, parts...)};
   }
 }
 

@@ -89,7 +89,7 @@ struct SignInCall {
   static SignInCall issue(const model::Issuer& issuer, std::string_view user, std::chrono::milliseconds lifetime);
   static SignInCall end(std::string_view issuer, std::string_view user);
   /// Fails if the caller has no sign-in.
-  static Result<SignInCall> end(const Caller& caller);
+  static Result<SignInCall> end(const model::Caller& caller);
 
   static std::string_view command();
   /// Returns the error with a clearer message if it means that a voter lacks the command.

@@ -23,16 +23,21 @@
 #include "flotilla/model/reader.hpp"
 #include "flotilla/model/rows.hpp"
 #include "flotilla/model/rules.hpp"
-#include "flotilla/model/typed.hpp"
+#include "flotilla/model/stored.hpp"
+#include "flotilla/typed.hpp"
 
-namespace flotilla::detail {
+namespace flotilla::model {
 
-/// The rows of a table whose keys begin with `prefix`. Its public name is model::PrefixOf.
+/// What `table.prefix(...)` returns, for subscribe(): the rows whose keys begin with `prefix`.
 template <class Declared>
 struct PrefixOf {
   Declared table;
   Bytes prefix;
 };
+
+}  // namespace flotilla::model
+
+namespace flotilla::detail {
 
 template <class K, class V, class Layouts, class Indexes, class Origin, class Rules>
 class DeclaredTable;
@@ -71,13 +76,13 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin
   constexpr std::string_view name() const noexcept { return name_; }
 
   DeclaredRows<DeclaredTable, true> operator()(WriteTxn& txn) const& { return {*this, txn.table(name_)}; }
-  DeclaredRows<DeclaredTable, false> operator()(Reader txn) const& { return {*this, txn.table(name_)}; }
+  DeclaredRows<DeclaredTable, false> operator()(model::Reader txn) const& { return {*this, txn.table(name_)}; }
   /// Deleted, because the rows refer to their declaration.
-  void operator()(Reader txn) const&& = delete;
+  void operator()(model::Reader txn) const&& = delete;
 
   /// For model::subscribe(): the rows whose keys begin with these parts.
   template <class... Parts>
-  PrefixOf<DeclaredTable> prefix(const Parts&... parts) const {
+  model::PrefixOf<DeclaredTable> prefix(const Parts&... parts) const {
     return {*this, key_prefix<K>(parts...)};
   }
 
@@ -237,9 +242,6 @@ namespace flotilla::model {
 /// Holds for what Commands::add() can register on its own, such as the result of table().
 template <class T>
 concept IsDeclaration = detail::IsDeclaration<T>;
-/// What `table.prefix(...)` returns, for subscribe(). `Declared` is the type of the table.
-template <class Declared>
-using PrefixOf = detail::PrefixOf<Declared>;
 
 /// Declares a table with keys of type K and rows of type V. `parts` are its indexes, its rules, its edits and layouts with the oldest first, and was().
 /// Register it with Commands::add(). The rows are stored as a TableOf stores them, so it can take the place of one.
@@ -284,12 +286,12 @@ constexpr auto dropped(std::string_view table) {
 ///
 ///   commands.add(payment, 2, pay_by_tier, model::needs(customers, with_tier));
 template <IsDeclaration Declared, class First, class... More>
-Commands::Needs needs(const Declared& table, const First& first, const More&... more) {
+model::Needs needs(const Declared& table, const First& first, const More&... more) {
   static_assert((Declared::template may_need<First> && ... && Declared::template may_need<More>),
                 "this index or layout belongs to another table");
-  Commands::Needs needs{std::string(table.name()),
-                        {std::string(first.name), std::string(more.name)...},
-                        std::string(table.keys().origin.name)};
+  model::Needs needs{std::string(table.name()),
+                     {std::string(first.name), std::string(more.name)...},
+                     std::string(table.keys().origin.name)};
   if constexpr (detail::IsRule<First>) needs.rules.emplace_back(first.name);
   ((detail::IsRule<More> ? void(needs.rules.emplace_back(more.name)) : void()), ...);
   return needs;

@@ -85,8 +85,7 @@ struct Rotation {
 /// command_until_known().
 [[nodiscard]] Result<std::string> create_token(DB& db, std::string_view name, const Rights& rights);
 [[nodiscard]] Result<std::string> create_token(Client& client, std::string_view name, const Rights& rights);
-/// These create a token that expires after `lifetime` of log time, as if it were revoked then. Expiry, rotation, and the permissions
-/// `consume`, `monitor` and `sql` need release 1.2 on all voters. Members of release 1.1 refuse such tokens.
+/// These create a token that expires after `lifetime` of log time, as if it were revoked then.
 [[nodiscard]] Result<std::string> create_token(DB& db, std::string_view name, const Rights& rights,
                                                std::chrono::milliseconds lifetime);
 [[nodiscard]] Result<std::string> create_token(Client& client, std::string_view name, const Rights& rights,
@@ -109,23 +108,15 @@ bool is_unknown_token(const Error& error);
 
 // ---- For services of your own, which act for their clients as the HTTP server does.
 
-/// caller.hpp describes these.
-using Caller = detail::Caller;
-using Permission = detail::Permission;
-
 /// Finds the holder of a token, for CallOptions::caller and QueryOptions::caller. If this member does not know the token, it
 /// first catches up with the leader. `done` runs as a Completion does. Errors: see is_unknown_token(); those of DB::barrier().
 void authenticate_token(DB& db, std::string_view token, CompletionOf<Caller> done);
-/// The earlier name of authenticate_token(). It issues no sign-in: for that, see issue_sign_in() in sign_ins.hpp.
-inline void sign_in(DB& db, std::string_view token, CompletionOf<Caller> done) {
-  authenticate_token(db, token, std::move(done));
-}
 /// Calls `revoked` when this member learns that the token is revoked or expired, possibly more than once. It runs as a FeedHandler does.
 [[nodiscard]] Result<Subscription> on_revocation(DB& db, const Caller& caller, std::function<void()> revoked);
 
 }  // namespace flotilla::model
 
-/// The newer fields are stored as optionals, so that Rights which release 1.1 could express keep their bytes.
+/// The last fields are optionals, because stored tokens may lack them.
 template <>
 struct flotilla::detail::Conversion<flotilla::model::Rights> {
   struct Stored {

@@ -24,7 +24,7 @@
 #include "flotilla/model/table.hpp"
 #include "flotilla/typed.hpp"
 
-namespace flotilla::detail {
+namespace flotilla::model {
 
 /// What the function of DB::transact() gets. It must read before its first write, although a loop that has begun may continue.
 /// It may write each row only once. Breaking either rule throws model::Rejected. Any exception of this class fails the
@@ -32,7 +32,7 @@ namespace flotilla::detail {
 class Transaction {
  public:
   /// For the library.
-  explicit Transaction(Attempt& attempt) : attempt_(attempt) {}
+  explicit Transaction(detail::Attempt& attempt) : attempt_(attempt) {}
   Transaction(const Transaction&) = delete;
   Transaction& operator=(const Transaction&) = delete;
 
@@ -44,15 +44,16 @@ class Transaction {
   /// Stores a row at the commit. Unique indexes and rules are checked then.
   template <class Declared>
   void put(const Declared& table, const typename Declared::Key& key, const typename Declared::Value& row) try {
-    const OpenTable open = open_to_write(table);
+    const detail::OpenTable open = open_to_write(table);
     const auto& formats = table.formats();
     const std::size_t format = formats.format_of(open.tag().value_or(0));
     ValueWriter encoded;
     formats.write(encoded, format, row);
     Bytes stored_key = table.keys().write(open, key), value = encoded.take();
     if (stored_key.empty()) open.refuse_key();
-    if (format != formats.newest && encode_row_value(table.read_row(stored_key, value)) != encode_row_value(row))
-      refuse_until_migrated(open.name());
+    if (format != formats.newest &&
+        detail::encode_row_value(table.read_row(stored_key, value)) != detail::encode_row_value(row))
+      detail::refuse_until_migrated(open.name());
     attempt_.write({std::string(open.name()), std::move(stored_key), std::move(value)});
   } catch (...) {
     attempt_.fail_with(std::current_exception());
@@ -61,7 +62,7 @@ class Transaction {
   /// Removes a row at the commit, if it exists.
   template <class Declared>
   void remove(const Declared& table, const typename Declared::Key& key) try {
-    const OpenTable open = open_to_write(table);
+    const detail::OpenTable open = open_to_write(table);
     if (Bytes stored_key = table.keys().write(open, key); !stored_key.empty())
       attempt_.write({std::string(open.name()), std::move(stored_key), std::nullopt});
   } catch (...) {
@@ -71,15 +72,19 @@ class Transaction {
 
  private:
   template <class Declared>
-  OpenTable open_to_write(const Declared& table) {
-    const OpenTable open(attempt_.snapshot_for_schema().table(table.name()), table.opener());
+  detail::OpenTable open_to_write(const Declared& table) {
+    const detail::OpenTable open(attempt_.snapshot_for_schema().table(table.name()), table.opener());
     attempt_.check_writable(open.name());
-    if (!open.is_recorded()) refuse_until_migrated(open.name());
+    if (!open.is_recorded()) detail::refuse_until_migrated(open.name());
     return open;
   }
 
-  Attempt& attempt_;
+  detail::Attempt& attempt_;
 };
+
+}  // namespace flotilla::model
+
+namespace flotilla::detail {
 
 template <class T>
 struct ValueOfResult {
@@ -91,14 +96,14 @@ struct ValueOfResult<Result<T>> {
 };
 
 template <class F>
-requires std::is_invocable_v<F&, Transaction&>
+requires std::is_invocable_v<F&, model::Transaction&>
 struct Transact<F> {
-  using Returned = std::remove_cvref_t<std::invoke_result_t<F&, Transaction&>>;
+  using Returned = std::remove_cvref_t<std::invoke_result_t<F&, model::Transaction&>>;
   using R = typename ValueOfResult<Returned>::Type;
 
   static Result<R> run(DB& db, F& function, const CallOptions& options) {
     const auto encoded = [&function](Attempt& attempt) -> Result<Bytes> {
-      Transaction txn(attempt);
+      model::Transaction txn(attempt);
       if constexpr (std::is_void_v<Returned>) {
         return function(txn), Bytes();
       } else {
@@ -119,8 +124,6 @@ struct Transact<F> {
 }  // namespace flotilla::detail
 
 namespace flotilla::model {
-
-using Transaction = detail::Transaction;
 
 /// Returns what lets transactions write these tables, also those of HTTP clients. They bypass the checks in your commands, but
 /// not the indexes and rules. Register the tables themselves too.

@@ -51,8 +51,6 @@ asio::awaitable<void> watch_query(Exchange& exchange, QueryRequest& wanted) {
   co_await std::move(beginning);
   StallDetector stall_detector;
   using Clock = std::chrono::steady_clock;
-  // A client asks for heartbeats with a header and not with a parameter, because older members ignore an unknown
-  // header.
   Clock::time_point next_heartbeat =
       exchange.header("Flotilla-Heartbeats") == "true" ? Clock::now() : Clock::time_point::max();
   for (bool is_last = false; !is_last;) {

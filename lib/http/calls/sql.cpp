@@ -25,7 +25,7 @@ Result<QueryRequest> parse_sql_request(const Exchange& exchange, const model::Fu
 }  // namespace
 
 Result<std::string> sql_result_as_json(const model::Answer<>& answer) {
-  return detail::QueryCall<sql::DescribedRows>::result(answer).map(sql::described_json);
+  return model::QueryCall<sql::DescribedRows>::result(answer).map(sql::described_json);
 }
 
 asio::awaitable<void> answer_sql(Exchange& exchange) {

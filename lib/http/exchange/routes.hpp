@@ -16,7 +16,7 @@ struct Routing {
   const Route* route = nullptr;  ///< nullptr: the request gets an error, and no handler runs
   bool is_open = false;          ///< the path needs no token
   /// The permission that a named token needs. It points into the Target, which must outlive it.
-  detail::Permission permission = {detail::Permission::Kind::nothing};
+  model::Permission permission = {model::Permission::Kind::nothing};
   std::string other_methods = {};  ///< without a route: the methods that the path takes
   std::string_view path = {};      ///< with a route: its pattern, such as "/tables/{table}"
 };

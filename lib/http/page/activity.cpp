@@ -20,14 +20,14 @@ constexpr std::size_t shown_timers = 100;
 constexpr std::size_t shown_argument_bytes = 64U << 10;
 constexpr std::size_t read_argument_bytes = 4U << 20;  ///< of all waiting timers together
 
-std::size_t argument_bytes(const detail::Timer& timer) {
+std::size_t argument_bytes(const ReadTxn::Timer& timer) {
   std::size_t bytes = 0;
   for (const Bytes& argument : timer.args) bytes += sizeof(std::uint32_t) + argument.size();
   return bytes;
 }
 
 /// Returns the fields of a JSON object. `arguments` is null if they are too large.
-std::string timer_fields(const detail::Timer& timer, std::string_view parameters) {
+std::string timer_fields(const ReadTxn::Timer& timer, std::string_view parameters) {
   std::string arguments = "null";
   if (argument_bytes(timer) <= shown_argument_bytes) {
     std::vector<std::string> plain;

@@ -82,10 +82,10 @@ Result<Steps> parse_batch(std::string_view body) {
   return call;
 }
 
-Result<detail::QueryOptions> consistency_of(const Target& target) {
+Result<model::QueryOptions> consistency_of(const Target& target) {
   const std::string wanted = target.value("consistency").value_or("linearizable");
   constexpr std::string_view at_least = "at_least:";
-  detail::QueryOptions options{.consistency = Consistency::local};
+  model::QueryOptions options{.consistency = Consistency::local};
   if (wanted == "linearizable") {
     options.consistency = Consistency::linearizable;
   } else if (wanted.starts_with(at_least)) {

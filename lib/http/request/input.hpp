@@ -24,7 +24,7 @@ struct Steps {
 Result<Steps> parse_batch(std::string_view body);
 
 /// Reads ?consistency=local, linearizable or at_least:INDEX.
-Result<detail::QueryOptions> consistency_of(const Target& target);
+Result<model::QueryOptions> consistency_of(const Target& target);
 
 std::optional<NodeId> parse_node_id(std::string_view text);
 /// Reads a member as GET /members writes it. The field `joining` has no effect, because the leader decides it.

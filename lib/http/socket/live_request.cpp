@@ -68,7 +68,7 @@ Result<void> read_query_fields(UnreadFields& fields, LiveRequest& request) {
   Target target;
   if (const auto level = fields.take("consistency", &JsonView::is_string))
     target.query["consistency"] = level->string();
-  Result<detail::QueryOptions> options = consistency_of(target);
+  Result<model::QueryOptions> options = consistency_of(target);
   if (!options) return fail(options.error());
   // As over HTTP, only a statement can be given more time than the member's own limit.
   if (const auto ms = request.kind == LiveRequest::Kind::sql ? fields.take_number("timeout_ms") : std::nullopt) {

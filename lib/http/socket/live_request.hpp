@@ -21,8 +21,8 @@ struct LiveRequest {
   std::string body;  ///< as for POST /commands/NAME, POST /queries/NAME or POST /sql
   Index at_least;
   bool is_readable = false;
-  std::string request_id;                    ///< of a command
-  std::optional<detail::QueryOptions> once;  ///< is set for a query or statement that is not live
+  std::string request_id;                   ///< of a command
+  std::optional<model::QueryOptions> once;  ///< is set for a query or statement that is not live
 };
 
 /// The first message of a socket.

@@ -76,10 +76,10 @@ std::span<const KnownField> fields_for_read(JsonView object) {
 }
 
 [[noreturn]] void refuse(const std::string& why) {
-  throw detail::Rejected(Errc::invalid_argument, why);
+  throw model::Rejected(Errc::invalid_argument, why);
 }
 
-void require(const Place& place, const detail::Permission& wanted) {
+void require(const Place& place, const model::Permission& wanted) {
   const detail::Reading::Unnoticed unnoticed(place.txn);
   place.caller.check(place.txn, wanted).map([] { return true; }).value();
 }
@@ -110,8 +110,8 @@ class JsonTable {
     model::JsonRow shown = recorded_.json(key, row);
     if (shown.has_previous_layout) shown = recorded_.json(key, detail::converted_row(declared_, row, tag_));
     if (shown.error.empty()) return shown.object();
-    throw detail::Rejected(Errc::command_failed, fmt::format("the row {} of {} cannot be read: {}", shown.key,
-                                                             declared_.name, JsonView(shown.error).string()));
+    throw model::Rejected(Errc::command_failed, fmt::format("the row {} of {} cannot be read: {}", shown.key,
+                                                            declared_.name, JsonView(shown.error).string()));
   }
 
   detail::RowWrite write_of(JsonView key, std::optional<JsonView> row) const {
@@ -144,7 +144,7 @@ class JsonTable {
 
  private:
   static model::RecordedTable recorded(const Place& place, const std::string& name) {
-    require(place, {detail::Permission::Kind::read, name});
+    require(place, {model::Permission::Kind::read, name});
     detail::Reading::check_name(place.txn, name).map([] { return true; }).value();
     const auto declared = place.member.program.tables.find(name);
     if (declared == place.member.program.tables.end() || declared->second->formats.empty()) {
@@ -244,7 +244,7 @@ std::string TransactionRequest::found_rows(const Place& place) const {
 }
 
 std::string TransactionRequest::found_by_sql(const Place& place) const {
-  require(place, {detail::Permission::Kind::query, detail::sql_query});
+  require(place, {model::Permission::Kind::query, detail::sql_query});
   const auto query = place.member.program.queries.find(detail::sql_query);
   if (query == place.member.program.queries.end())
     refuse("the program of this member offers no SQL. Pass model::sql to Commands::add()");

@@ -32,7 +32,7 @@ class TransactionRequest {
   struct Place {
     const ReadTxn& txn;
     const detail::Attempt::Member& member;
-    const detail::Caller& caller;
+    const model::Caller& caller;
     bool is_readable = false;
   };
 

@@ -12,7 +12,6 @@ from ctypes import CFUNCTYPE, POINTER, c_char_p, c_int, c_int64, c_size_t, c_uin
 from ._errors import Error
 
 OK, INVALID_ARGUMENT, COMMAND_FAILED, NOT_FOUND, NO_MEMORY, EXCEPTION, STOP_MEMBER = 0, 10, 11, 45, 100, 101, 102
-VERSION_UNSUPPORTED = 37
 FIRST, LAST, NEXT, PREVIOUS, SEEK = range(5)
 
 
@@ -82,9 +81,6 @@ FUNCTIONS = {
     "read": [c_int, Handle, c_int, c_int64, NewHandle],
     "subscribe": [c_int, Handle, c_char_p, Bytes, c_char_p, FeedFn, c_void_p, NewHandle],
     "subscription_free": [None, Handle],
-}
-# An older library lacks some of these, and still serves the programs that do not call them.
-NEWER_FUNCTIONS = {
     "txn_caller": [c_int, Handle, BytesAt],
     "options_add_query": [c_int, Handle, c_char_p, c_uint32, CommandFn, c_void_p],
     "options_add_tokens": [c_int, Handle],
@@ -114,11 +110,7 @@ def load():
                               "built it. Install them, or build the wheel on this system") from None
         raise ImportError(f"{cause}. Install Flotilla and run ldconfig, or set FLOTILLA_LIBRARY to the path of "
                           "libflotilla-c.so.1") from None
-    for name, (result, *parameters) in (FUNCTIONS | NEWER_FUNCTIONS).items():
-        if name in NEWER_FUNCTIONS and not hasattr(loaded, "flotilla_" + name):
-            setattr(loaded, "flotilla_" + name, lambda *_, name=name: loaded.flotilla_fail(
-                VERSION_UNSUPPORTED, f"this version of Flotilla's library lacks flotilla_{name}(). Update it".encode()))
-            continue
+    for name, (result, *parameters) in FUNCTIONS.items():
         function = getattr(loaded, "flotilla_" + name)
         function.restype, function.argtypes = result, parameters
     return loaded

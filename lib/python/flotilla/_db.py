@@ -69,9 +69,8 @@ class DB(_c.Uncopyable):
     def _open(self, values, commands):
         options = _c.output(_c.Handle, library.flotilla_options_new)
         try:
-            # A library before 1.3 refuses this option, and has no use for it.
             build = _build.build_id(commands._functions(), library.flotilla_version().decode())
-            library.flotilla_options_set(options, b"build_id", build.encode())
+            _c.check(library.flotilla_options_set(options, b"build_id", build.encode()))
             if commands._tables is not None:  # before the options, which may turn auto_migrate off again
                 _c.check(library.flotilla_options_add_tables(options, _c.view(commands._tables)))
             for name, value in values.items():

@@ -186,8 +186,6 @@ class Cluster:
         if response.status < 300:
             return Reply(exchange, body)
         error = _error_in(response, body)
-        if error.status == 404 and request.path.startswith("/batch/"):  # so that the next member is asked
-            error = error_of(503, "version_unsupported", {"error": "it has no transactions, which need release 1.3"})
         search.may_have_run = had_doubt or error.code == "outcome_unknown"
         raise error
 

@@ -16,7 +16,7 @@ class Rows(list[tuple[Any, ...]]):
     def __init__(self, result: Mapping[str, Any]) -> None:
         super().__init__(tuple(map(_cell, row)) for row in result["rows"])
         self.columns: list[str] = result["columns"]
-        self.types: list[str] = result.get("types", ["any"] * len(self.columns))  # members before 1.3 send none
+        self.types: list[str] = result["types"]
 
 
 def sql_fields(statement: str, args: Iterable[object]) -> dict[str, object]:

@@ -49,14 +49,13 @@ NameCounts Peers::answer(const Args& question) {
 
 void Peers::send(Peer& peer, const std::vector<Bytes>& question,
                  const std::function<void(const Result<NameCounts>&)>& done) {
-  const auto on_answer = [health = peer.health, done](const Result<detail::AnswerOf<Bytes>>& answer) {
+  const auto on_answer = [health = peer.health, done](const Result<model::Answer<Bytes>>& answer) {
     NameCounts counts;
     const Errc code = answer ? Errc{} : answer.error().errc();
     const bool has_failed =
         answer ? !decode_value(answer->value, counts) : code == Errc::command_failed || code == Errc::entry_too_large;
-    // A member of release 1.0.0 is up, although it cannot answer this query. A member without a Redis server counts as
-    // down, because it is of no use to a client.
-    health->is_down = !answer && !has_failed && code != Errc::version_unsupported;
+    // A member without a Redis server counts as down, because it is of no use to a client.
+    health->is_down = !answer && !has_failed;
     health->is_known = true;
     if (has_failed) return done(fail(answer ? Error(Errc::version_unsupported) : answer.error()));
     const Result<NameCounts> decoded(std::move(counts));

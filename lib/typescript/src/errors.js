@@ -22,7 +22,7 @@ export class Rejected extends FlotillaError {
   /** @type {unknown[]} */
   data = [];
   /**
-   * The same fields by their names, in their readable form. Members before 1.3 send none.
+   * The same fields by their names, in their readable form.
    * @type {Record<string, unknown>}
    */
   fields = {};

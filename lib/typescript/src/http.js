@@ -96,9 +96,6 @@ export async function readAnswer(response) {
   const hasChanged = status === 204 && headers.has('Flotilla-Index');
   if (hasChanged || (ok && message?.result !== undefined)) return { result: message?.result, index: Number(headers.get('Flotilla-Index')) };
   if (ok) throw new Error(`its answer is not that of a member: ${gistOf(text)}`);
-  if (status === 404 && /\/batch\/(read|commit)\?/.test(`${response.url}?`)) {  // so that the next member is asked
-    return { error: 'it has no transactions, which need release 1.3', code: 'version_unsupported', status: 503 };
-  }
   // An error without a code may come from a proxy, which may have passed the request on before it failed.
   const code = headers.get('Flotilla-Error') ?? (status >= 500 ? 'outcome_unknown' : 'invalid_argument');
   if (message?.error !== undefined) return { ...message, code, status };

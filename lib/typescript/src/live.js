@@ -259,7 +259,7 @@ export class LiveGroup {
     this.#isRenewed = isOfToken(failure) && this.#cluster.tokens.discard(token) && !this.#isRenewed;
     if (this.#isRenewed) return;
     if (failure instanceof FlotillaError && !isOfMember(failure)) return this.end(failure);
-    // A member of release 1.2 sends a large result in one piece, which looks like silence on a slow network.
+    // A stream of events has a large result in one piece, which looks like silence on a slow network.
     if (failure instanceof Silent) this.#patience.hasExpired(this.#patience.ms(silenceMinMs));
     this.#reasons.set(this.#member, reasonOf(failure));
     this.#member = this.#cluster.leave(this.#member);

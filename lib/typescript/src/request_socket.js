@@ -151,9 +151,8 @@ export class RequestSocket {
   /** @param {Message} message */
   #causeIn(message) {
     const cause = errorOf(message);
-    // A member of release 1.2 refuses the first message. And over HTTP, a member without a token of its own serves
-    // loopback clients, whatever they send in its place.
-    const isForHttp = cause.status === 400 || (isOfToken(cause) && !this.token?.startsWith('flt_'));
+    // Over HTTP, a member without a token of its own serves loopback clients, whatever they send in its place.
+    const isForHttp = isOfToken(cause) && !this.token?.startsWith('flt_');
     return isForHttp && cause.code !== 'outcome_unknown' ? new NoSocket(cause.message) : cause;
   }
 

@@ -20,7 +20,7 @@ export async function whyRefused(member, signal) {
   try {
     const { status, message } = errorOf(await readAnswer(await send(member, '/live', { signal, cache: 'no-store' })));
     if (status >= 500) return new NotSent(message);
-    return new NoSocket(status === 401 || status === 404 ? 'it has no /live, which needs Flotilla 1.2 or newer' : message);
+    return new NoSocket(status === 401 || status === 404 ? 'it, or a proxy in front of it, does not serve /live' : message);
   } catch (failure) {
     return new NotSent(reasonOf(failure));
   }
@@ -112,7 +112,6 @@ function patched(old, patch) {
 export const openSocket = (member, token, hear, fail) => {
   /** @type {Map<number, { fields: string, lastResult: string }>} */
   const queries = new Map();
-  let hasHeard = false;
 
   /** @param {string} text */
   function read(text) {
@@ -127,22 +126,15 @@ export const openSocket = (member, token, hear, fail) => {
   const listener = {
     onOpen: () => queries.forEach(({ fields }, id) => socket.send(id, fields)),
     onText(text) {
-      const isFirst = !hasHeard;
-      hasHeard = true;
       try {
-        const message = text === undefined ? undefined : read(text);
-        if (!isFirst || message?.status !== 400 || message.id !== undefined) return hear(message);
-        // A member of release 1.2 refuses the field `protocol`.
-        socket.close();
-        socket = new Socket(member, { token }, listener);
-        hear(undefined);
+        hear(text === undefined ? undefined : read(text));
       } catch (failure) {
         fail(failure);
       }
     },
     onEnd: fail,
   };
-  let socket = new Socket(member, { token, protocol: 2 }, listener);
+  const socket = new Socket(member, { token, protocol: 2 }, listener);
   return {
     start(id, { fields }) {
       queries.set(id, { fields, lastResult: '' });

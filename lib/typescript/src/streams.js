@@ -7,7 +7,6 @@ import { backoffMs, wait } from './waiting.js';
 
 const heartbeatGapMs = 2000;
 const silenceMaxMs = 5000;
-const oldSilenceMaxMs = 30_000;  // a member of release 1.1 sends no heartbeats, but a comment every ten seconds
 
 /** @param {Message} message */
 const isHeartbeat = ({ index, error }) => index === undefined && error === undefined;
@@ -18,8 +17,8 @@ const isHeartbeat = ({ index, error }) => index === undefined && error === undef
  */
 async function* eventsIn(body, signal) {
   const reader = body.pipeThrough(new TextDecoderStream()).getReader();
-  for (let rest = '', patience = oldSilenceMaxMs; ;) {
-    const piece = await wait(patience, signal, reader.read());
+  for (let rest = ''; ;) {
+    const piece = await wait(silenceMaxMs, signal, reader.read());
     if (!piece) throw new Silent('it has stopped sending');
     if (piece.done) throw new Error('the connection has ended');
     const lines = piece.value.split('\n');
@@ -28,7 +27,6 @@ async function* eventsIn(body, signal) {
     for (const line of lines.filter((one) => one.startsWith('data: '))) {
       const message = messageIn(line.slice('data: '.length));
       if (!message) throw new Error('its events are not those of a member');
-      if (isHeartbeat(message)) patience = silenceMaxMs;
       yield message;
     }
   }

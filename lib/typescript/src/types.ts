@@ -59,7 +59,7 @@ export interface LiveQuery {
 export type SqlValue = null | number | bigint | string | Uint8Array;
 export interface Rows {
   columns: string[];
-  /** Such as "integer", "decimal(2)" or "date". Members before 1.3 send none. */
+  /** Such as "integer", "decimal(2)" or "date". */
   types?: string[];
   rows: SqlValue[][];
 }

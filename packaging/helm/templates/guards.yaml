@@ -18,8 +18,7 @@ spec:
         - name: check
           {{- include "flotilla.container" . | nindent 10 }}
           resources: {requests: {cpu: 10m, memory: 128Mi}, limits: {cpu: 500m, memory: 128Mi}}
-          # A program of release 1.2 lacks the subcommand and exits with 64, which must not prevent a rollback to it.
-          command: [sh, -c, '"$0" "$@" || [ $? = 64 ]', {{ quote .Values.program }}, may-stop]
+          command: [{{ quote .Values.program }}, may-stop]
           args:
             - --connect={{ $addresses }}
             - --all-except={{ $addresses }}

@@ -17,7 +17,7 @@
 //   leftovers     [name]: files of interrupted changes, which a start usually removes
 //   checkpoint    {index, term, transaction, installed}
 //   content       {index, term, transaction, format, members, tables, pages, hash}, all as of the checkpoint
-//                 format: 5, or 6 with a stored schema; 1 for version 0.1.0
+//                 format: that of the database; 1 for version 0.1.0
 //                 members: [{node_id, address, voter}]
 //                 tables: [{name, kind, pairs}], kind is "plain" or "sorted_duplicates"
 //                 pages: {bytes, used, free}

@@ -12,6 +12,7 @@
 #include "cli/offline/named_archive.hpp"
 #include "flotilla/replay.hpp"
 #include "repair/history.hpp"
+#include "state/earlier/rules.hpp"
 #include "state/migration/steps.hpp"
 #include "state/values/payload.hpp"
 
@@ -73,7 +74,7 @@ void add_effect(Lines& lines, const Explanation& explained, bool typed, std::siz
 void add_command(Lines& lines, const Explanation& explained, bool typed, std::size_t bytes_max) {
   lines.add("command", "{}", explained.command);
   const std::vector<std::string_view> args(explained.args.begin(), explained.args.end());
-  const auto step = state::step_entry_text(explained.command, args);
+  const auto step = state::step_entry_text(state::earlier::successor_of(explained.command), args);
   if (step) lines.add("step", "{}", printable(*step));
   for (const Bytes& argument : explained.args) {
     if (step) break;

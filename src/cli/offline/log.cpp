@@ -17,6 +17,7 @@
 #include "cli/offline/named_archive.hpp"
 #include "cli/offline/redis_entry.hpp"
 #include "repair/history.hpp"
+#include "state/earlier/rules.hpp"
 #include "state/migration/steps.hpp"
 #include "state/values/payload.hpp"
 
@@ -77,7 +78,7 @@ std::string lines_of(const raft::Entry& entry, const state::CommandPayload& comm
   const std::string label = command_label(command.name, entry.version());
   const std::string_view caller = command.caller.name;
   const bool all = wanted.empty() || command.name == wanted || label == wanted;
-  if (const auto step = state::step_entry_text(command.name, command.args))
+  if (const auto step = state::step_entry_text(state::earlier::successor_of(command.name), command.args))
     return all ? line_with(entry, caller, fmt::format("{}: {}", label, printable(*step))) : "";
   const auto redis = decode_redis_entry(command.name, command.args);
   if (!redis) return all ? line_of(entry, caller, label, command.args, is_typed(commands, label)) : "";

@@ -22,8 +22,8 @@ entries keep their place, and the cluster keeps its id and its members.
 
 A member logs the id of an entry that has run for 10 seconds, or in which it has crashed. `flotilla doctor` prints it too.
 
-Without DIR, this asks the running cluster, whose members all need release 1.3. Members that are inside the command end
-their process with status 75, and must be started again. This waits for a minute until the cluster is past the entry:
+Without DIR, this asks the running cluster. Members that are inside the command end their process with status 75, and
+must be started again. This waits for a minute until the cluster is past the entry:
   flotilla skip 4711-9f3a01c26b7c
 
 With DIR, it changes stopped members, and connects to none. Stop all members, and run this with the same ENTRY for the

@@ -22,7 +22,7 @@ std::vector<std::string> without_options(std::vector<std::string> args, std::str
 }
 
 /// Whatever follows the first argument is an argument too, even if it looks like an option. That is probably a mistake,
-/// so a query refuses it. A command must accept it, because release 1.0 did. The exception is --token with an existing
+/// so a query refuses it. A command accepts it, because its arguments may be any text. The exception is --token with an existing
 /// file: as an argument, it would let the call run with other permissions than the user meant.
 void refuse_late_options(const CLI::App& subcommand, const std::vector<std::string>& args, std::string_view kind) {
   if (args.empty() || args.front() == "--") return;
@@ -64,13 +64,6 @@ void add_name_and_arguments(CLI::App& subcommand, const std::string& kind, bool 
     name = arguments.front();
     arguments.erase(arguments.begin());
   });
-}
-
-Result<model::Functions> functions_at(Client& client, std::string_view what) {
-  auto functions = model::functions_of(client);
-  if (functions || functions.error() != Errc::version_unsupported) return functions;
-  return fail(Errc::version_unsupported,
-              fmt::format("{} only with a member of version 1.1 or newer: {}", what, functions.error().message()));
 }
 
 Error with_known_names(const Error& error, const model::Functions& functions, std::string_view name, bool is_query) {

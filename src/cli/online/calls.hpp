@@ -15,9 +15,6 @@ namespace flotilla::cli {
 void add_name_and_arguments(CLI::App& subcommand, const std::string& kind, bool is_required, std::string& name,
                             std::vector<std::string>& arguments);
 
-/// Like model::functions_of(). If the member is too old, the error begins with `what`, such as "queries work".
-Result<model::Functions> functions_at(Client& client, std::string_view what);
-
 /// If `error` says that the member lacks this command or query, the returned error suggests what the user may have
 /// meant.
 Error with_known_names(const Error& error, const model::Functions& functions, std::string_view name, bool is_query);

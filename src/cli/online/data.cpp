@@ -120,31 +120,10 @@ void print_result(const DataWords& words, const Bytes& result, bool is_typed) {
   }
 }
 
-/// A member of version 1.0 says only which commands have types.
-int call_without_types(const DataWords& words, Client& client) {
-  const auto status = client.status();
-  if (!status) return refuse(status.error());
-  const std::vector<std::string>& all = status->typed_commands;
-  const bool typed = std::find(all.begin(), all.end(), words.key) != all.end();
-  std::vector<std::string> arguments = words.arguments;
-  if (typed) std::transform(arguments.begin(), arguments.end(), arguments.begin(), typed_argument);
-  const auto result = run_command(client, words, words.key, arguments);
-  if (!result) {
-    const bool needs_quotes = typed && detail::cause_of(result.error()).has(detail::Cause::not_text);
-    const int exit = refuse(result.error());
-    if (needs_quotes) print(stderr, fmt::format("{}\n", detail::row_of(detail::Cause::not_text).advice));
-    return exit;
-  }
-  print_result(words, *result, typed);
-  return Exit::done;
-}
-
 int run_call(const DataWords& words) {
   auto client = client_for(words);
   if (!client) return refuse(client.error());
-  const auto functions = functions_at(*client, "--typed and --token work");
-  if (!functions && functions.error() == Errc::version_unsupported && !words.typed && words.connection.token.empty())
-    return call_without_types(words, *client);
+  const auto functions = model::functions_of(*client);
   if (!functions) return refuse(functions.error());
   // If it is not listed, the member says why.
   const auto listed = std::ranges::find(functions->commands, words.key, &model::Function::name);
@@ -168,7 +147,7 @@ int run_call(const DataWords& words) {
 /// Returns nullopt for a table without a stored schema, and if the options say how to read it.
 Result<std::optional<model::RecordedTable>> types_of(const DataWords& words, Client& client) {
   if (words.key_type || words.typed || words.table.empty()) return std::nullopt;
-  const auto tables = tables_with_types(client, words.table, words.consistency());
+  const auto tables = model::recorded_tables(client, words.table, words.consistency());
   if (!tables) return fail(tables.error());
   return tables->empty() ? std::nullopt : std::optional(tables->front().readable(words.readable));
 }

@@ -4,7 +4,6 @@
 #include <chrono>
 #include <functional>
 #include <optional>
-#include <sstream>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -28,7 +27,7 @@ The data of MEMBER counts from then on, and the other members replace theirs wit
 answers: a caller may have got a result that was computed from the other data. To keep that data, first run
 `flotilla backup --local` for each member.
 
-MEMBER is the address of a voter, or the beginning of its id. All members need release 1.3.
+MEMBER is the address of a voter, or the beginning of its id.
 
 Exit status: 0 done; 1 refused or not finished, and the output says why; 64 wrong usage.)";
 
@@ -42,11 +41,13 @@ struct DecideWords : Surveying {
 constexpr std::chrono::seconds settling_max{60};
 constexpr std::chrono::milliseconds settling_poll{200};
 
-bool runs_1_3(const Status& status) {
-  std::pair<unsigned, unsigned> release;
-  std::istringstream text(status.release);
-  (text >> release.first).ignore() >> release.second;
-  return release >= std::pair(1U, 3U);
+/// Asks all members, and fails if none leads. The cluster need not be available.
+Result<Health> ask_led_cluster(Survey& survey) {
+  Health health = survey.ask().health;
+  if (health.leader) return health;
+  return fail(Errc::no_leader, fmt::format("{}. This needs a leader, so nothing was changed. `flotilla status` says "
+                                           "what to do",
+                                           summary(health)));
 }
 
 /// Has the decision logged, and waits until a majority agrees on `entry`.
@@ -75,8 +76,7 @@ int settle(const ConnectionWords& connection, Survey& survey, Index entry,
 
 int run_decide(const DecideWords& words) {
   Survey survey(client_options(words.connection));
-  const auto health =
-      ask_upgraded_cluster(survey, "See \"Members differ, and no majority agrees\" in docs/disasters.md");
+  const auto health = ask_led_cluster(survey);
   if (!health) return refuse(health.error());
   const auto member = find_member(*health, words.member);
   if (!member) return refuse(member.error());
@@ -99,27 +99,12 @@ int run_decide(const DecideWords& words) {
 
 }  // namespace
 
-Result<Health> ask_upgraded_cluster(Survey& survey, std::string_view otherwise) {
-  Health health = survey.ask().health;
-  for (const MemberHealth& one : health.members) {
-    if (!one.status || runs_1_3(*one.status)) continue;
-    return fail(Errc::version_unsupported,
-                fmt::format("{} runs release {}, but this needs 1.3 on all members. Nothing was changed. {}",
-                            one.info.address, one.status->release, otherwise));
-  }
-  if (health.leader) return health;
-  return fail(Errc::no_leader, fmt::format("{}. This needs a leader, so nothing was changed. `flotilla status` says "
-                                           "what to do",
-                                           summary(health)));
-}
-
 int skip_in_cluster(ConnectionWords connection, const std::string& entry, bool yes) {
   if (!connection.load_token() || !connection.may_administer()) return Exit::wrong_usage;
   const auto id = state::parse_entry_id(entry);
   if (!id) return refuse(id.error());
   Survey survey(client_options(connection));
-  const auto health = ask_upgraded_cluster(
-      survey, fmt::format("Stop all members, and run `flotilla skip {} DIR` for each one", state::to_text(*id)));
+  const auto health = ask_led_cluster(survey);
   if (!health) return refuse(health.error());
   print(stdout, wrapped(fmt::format("The command of entry {} will fail, unless a majority completes it first. Members "
                                     "that are inside it end their process. If no supervisor restarts them, start them "

@@ -124,11 +124,7 @@ class StopRequest {
     return verdict;
   }
 
-  Result<void> announce(client::StopIntent intent) {
-    auto announced = client::announce_stop(member_, intent, {});
-    // The look at the cluster still protects an older member, unless another one is asked at the same moment.
-    return !announced && announced.error() == Errc::version_unsupported ? Result<void>() : announced;
-  }
+  Result<void> announce(client::StopIntent intent) { return client::announce_stop(member_, intent, {}); }
 
   const Health& health() const { return health_; }
 

@@ -397,7 +397,6 @@ void add_members(Program& program) {
              "the address of the new member, which was started with --join and --learner");
   const auto [transfer, to] = add("transfer", "let another member lead, for example before a restart", run_transfer);
   transfer->add_option("MEMBER", to->member, "the new leader. Default: any other voter");
-  transfer->add_flag("--yes", to->yes, "has no effect, because this subcommand does not ask");
 }
 
 }  // namespace flotilla::cli

@@ -38,7 +38,7 @@ struct MigrateArguments : Surveying {
   ConnectionWords connection;
   bool dry_run = false;
   std::vector<std::string> rebuild;
-  std::uint32_t rows_per_second = detail::MigrateOptions().rows_per_second;
+  std::optional<std::uint32_t> rows_per_second;
 };
 
 /// Shows the progress of the steps. On a terminal, each line overwrites the previous one. Any other output gets a line
@@ -98,17 +98,16 @@ int run_migrate(const MigrateArguments& args) {
   print(stdout, lines.take());
   if (args.dry_run) return Exit::done;
   StepProgress progress;
-  const auto migrated = client->migrate({.rows_per_second = args.rows_per_second,
-                                         .progress = [&](const Status::Step& step) { progress.show(step); },
-                                         .rebuild = args.rebuild});
+  const auto migrated = client->migrate(
+      {.rows_per_second = args.rows_per_second ? *args.rows_per_second : model::MigrateOptions::adaptive,
+       .progress = [&](const Status::Step& step) { progress.show(step); },
+       .rebuild = args.rebuild});
   progress.end();
   if (migrated) {
     print(stdout, "All steps are done.\n");
     return Exit::done;
   }
   refuse(migrated.error());
-  if (migrated.error() == Errc::unknown_command && !args.rebuild.empty())
-    print(stderr, "--rebuild needs version 1.2 or newer on all voters, and on the member that is asked.\n");
   if (migrated.error() == Errc::command_failed)
     print(stderr,
           "The step has failed, and nothing is lost. Correct the program, or the row with `flotilla put` or `flotilla "

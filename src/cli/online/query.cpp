@@ -88,7 +88,7 @@ int follow_query(const QueryArguments& args, Client& client, const model::Functi
 int run_query(const QueryArguments& args) {
   auto client = connect(args.connection, args.local);
   if (!client) return refuse(client.error());
-  const auto functions = functions_at(*client, "queries work");
+  const auto functions = model::functions_of(*client);
   if (!functions) return refuse(functions.error());
   if (args.name.empty() && (args.watch || args.json || !args.arguments.empty()))
     return refuse(Error(Errc::invalid_argument, "the name of the query is missing. `flotilla query` lists them"));

@@ -45,9 +45,9 @@ Result<Bytes> row_for_correction(const model::RecordedTable& table, const std::s
 Result<RowChange> RowChange::of(Client& client, const std::string& table, const std::string& key,
                                 const std::optional<std::string>& row) {
   const auto functions = model::functions_of(client);
-  if (!functions && functions.error() != Errc::version_unsupported) return fail(functions.error());
+  if (!functions) return fail(functions.error());
   const std::string command = row ? detail::put_row_command(table) : detail::remove_row_command(table);
-  if (!functions || std::ranges::count(functions->commands, command, &model::Function::name) == 0)
+  if (std::ranges::count(functions->commands, command, &model::Function::name) == 0)
     return row ? RowChange{"put", {table, key, *row}} : RowChange{"remove", {table, key}};
   const auto types = types_for_correction(client, table);
   if (!types) return fail(types.error());

@@ -63,11 +63,9 @@ bool is_timer_id_text(std::string_view text) {
          text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
 
-/// Decodes the answer of a member. If the member or the cluster is too old, the error begins with `needs`.
+/// Decodes the answer of a member.
 template <class Answer>
-Result<Answer> timers_answer(const Result<Bytes>& bytes, std::string_view needs) {
-  if (!bytes && (bytes.error() == Errc::unknown_command || bytes.error() == Errc::version_unsupported))
-    return fail(bytes.error().errc(), fmt::format("{} or newer: {}", needs, bytes.error().message()));
+Result<Answer> timers_answer(const Result<Bytes>& bytes) {
   if (!bytes) return fail(bytes.error());
   Answer answer;
   if (decode_value(*bytes, answer)) return answer;
@@ -75,7 +73,7 @@ Result<Answer> timers_answer(const Result<Bytes>& bytes, std::string_view needs)
 }
 
 /// Returns the parameters of the timer's command as a tuple, or an empty text if it is not typed.
-std::string parameters_in(const state::TimerPage& page, const detail::Timer& timer) {
+std::string parameters_in(const state::TimerPage& page, const ReadTxn::Timer& timer) {
   const auto types = page.parameter_types.find(timer.command);
   return types == page.parameter_types.end() ? "" : fmt::format("tuple({})", fmt::join(types->second, ","));
 }
@@ -84,7 +82,7 @@ std::uint64_t microseconds_of(LogTime time) {
   return static_cast<std::uint64_t>(time.time_since_epoch().count());
 }
 
-std::string timer_line(const detail::Timer& timer, std::string_view parameters, bool as_json) {
+std::string timer_line(const ReadTxn::Timer& timer, std::string_view parameters, bool as_json) {
   const auto typed = detail::typed_arguments(timer, parameters);
   const std::string arguments = typed ? list(*typed, without_controls) : list(timer.args, json_bytes);
   const std::uint64_t due = microseconds_of(timer.time);
@@ -120,8 +118,7 @@ Result<detail::FailedTimerPage> fetch_failed_timers(Client& client, const std::s
   do {
     const auto answer =
         client.query(detail::failed_timers_query, {command, all.next}, {.consistency = Consistency::linearizable});
-    const auto page = timers_answer<detail::FailedTimerPage>(answer.map([](const auto& found) { return found.value; }),
-                                                             "failed timers are kept only by members of version 1.3");
+    const auto page = timers_answer<detail::FailedTimerPage>(answer.map([](const auto& found) { return found.value; }));
     if (!page) return page;
     if (all.next.empty()) all.revision = page->revision;
     all.timers.insert(all.timers.end(), page->timers.begin(), page->timers.end());
@@ -144,8 +141,7 @@ Result<void> retry_or_drop(Client& client, const detail::FailedTimer& failed, bo
       retries ? std::vector{std::string(state::retry_action), std::to_string(revision), encode_value(failed)}
               : std::vector{std::string(state::drop_action), failed.timer.id};
   return timers_answer<std::uint64_t>(
-             client.command_until_known(state::failed_timers_command, call_args, {}, cancel_timers_timeout),
-             "timers can be retried and dropped only once every voter runs version 1.3")
+             client.command_until_known(state::failed_timers_command, call_args, {}, cancel_timers_timeout))
       .map([&](std::uint64_t newer) { revision = newer; });
 }
 
@@ -181,11 +177,10 @@ int list_waiting_timers(Client& client, const TimerArguments& args) {
   do {
     const auto answer =
         client.query(state::timers_query, {args.command, after}, {.consistency = Consistency::linearizable});
-    const auto page = timers_answer<state::TimerPage>(answer.map([](const auto& found) { return found.value; }),
-                                                      "timers are listed only by a member of version 1.2");
+    const auto page = timers_answer<state::TimerPage>(answer.map([](const auto& found) { return found.value; }));
     if (!page) return refuse(page.error());
     std::string lines;
-    for (const detail::Timer& timer : page->timers)
+    for (const ReadTxn::Timer& timer : page->timers)
       lines += timer_line(timer, parameters_in(*page, timer), args.json) + "\n";
     print(stdout, lines);
     has_any = has_any || !lines.empty();
@@ -203,8 +198,7 @@ int list_waiting_timers(Client& client, const TimerArguments& args) {
 Result<void> cancel_timers_once(Client& client, const std::vector<std::string>& call_args,
                                 state::CancelledTimers& total) {
   const auto cancelled = timers_answer<state::CancelledTimers>(
-      client.command_until_known(state::cancel_timers_command, call_args, {}, cancel_timers_timeout),
-      "timers can be cancelled only once every voter runs version 1.2");
+      client.command_until_known(state::cancel_timers_command, call_args, {}, cancel_timers_timeout));
   if (!cancelled) return fail(cancelled.error());
   total.count += cancelled->count;
   total.missing.insert(total.missing.end(), cancelled->missing.begin(), cancelled->missing.end());

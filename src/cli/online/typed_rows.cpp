@@ -6,13 +6,6 @@
 
 namespace flotilla::cli {
 
-Result<std::vector<model::RecordedTable>> tables_with_types(Client& client, std::string_view only,
-                                                            Consistency consistency) {
-  auto tables = model::recorded_tables(client, only, consistency);
-  if (!tables && tables.error() == Errc::version_unsupported) return std::vector<model::RecordedTable>();
-  return tables;
-}
-
 Result<model::StoredRange> select_by_prefix(const model::RecordedTable& table, const std::optional<std::string>& prefix,
                                             std::string_view index) {
   if (!prefix || !table.has_text_keys() || !index.empty()) return table.select(prefix, index);

@@ -12,10 +12,6 @@ namespace flotilla::cli {
 
 inline constexpr auto readable_help = "print the names of enumerators, and dates and times in ISO 8601";
 
-/// Like model::recorded_tables(), but returns no tables instead of an error if the member runs release 1.0.
-Result<std::vector<model::RecordedTable>> tables_with_types(Client& client, std::string_view only,
-                                                            Consistency consistency);
-
 /// Returns the range of rows that the argument PREFIX selects. If the keys are texts, PREFIX is the beginning of such a
 /// text.
 Result<model::StoredRange> select_by_prefix(const model::RecordedTable& table, const std::optional<std::string>& prefix,

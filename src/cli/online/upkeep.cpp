@@ -1,4 +1,4 @@
-// The verbs for the upkeep of a running member: backup, compact, checkpoint, upgrade-format.
+// The verbs for the upkeep of a running member: backup, compact, checkpoint.
 #include <unistd.h>
 
 #include <algorithm>
@@ -13,11 +13,9 @@
 #include "cli/common/connection.hpp"
 #include "cli/common/pipes.hpp"
 #include "cli/common/report.hpp"
-#include "cli/online/decisions.hpp"
 #include "client/internal_calls.hpp"
 #include "flotilla/detail/address_timeout.hpp"
 #include "flotilla/detail/thread.hpp"
-#include "state/apply/format_upgrade.hpp"
 #include "state/copies/backup.hpp"
 
 namespace flotilla::cli {
@@ -39,22 +37,10 @@ constexpr auto upkeep_details = R"(This works on the member that -c names, and n
 
 Exit status: 0 done; 1 failed, and no data is lost; 64 wrong usage.)";
 
-constexpr auto upgrade_format_details =
-    R"(The new format makes calls with request ids much cheaper. Run this once after you have upgraded all members from 1.2, when
-you are sure that you will not go back: 1.2 opens neither the database nor its later backups. The change is instant, and
-commands continue. A database that 1.3 or later has created has this format already.
-
-Exit status: 0 done, or nothing to do; 1 refused or failed, and it is safe to repeat; 64 wrong usage.)";
-
 struct UpkeepWords {
   ConnectionWords connection;
   std::string file;
   bool local = false;
-};
-
-struct FormatWords : Surveying {
-  ConnectionWords connection;
-  bool yes = false;
 };
 
 /// What the members at the addresses in `words` say. Addresses at which no member of a cluster answers are left out.
@@ -172,27 +158,6 @@ int run_checkpoint(const UpkeepWords& words) {
   return Exit::done;
 }
 
-int run_upgrade_format(const FormatWords& words) {
-  auto client = connect(words.connection);
-  if (!client) return refuse(client.error());
-  // The log would refuse too, but a learner of 1.2 cannot apply even that entry, and would need a copy of the database.
-  Survey survey(client_options(words.connection));
-  if (const auto ready = ask_upgraded_cluster(survey, "Upgrade or remove it first"); !ready)
-    return refuse(ready.error());
-  if (!confirmed("Afterwards, no member can go back to release 1.2. Upgrade the format?", words.yes))
-    return refuse(Error(Errc::invalid_argument, "Nothing was changed."));
-  const auto done = client->command(state::upgrade_format_command, {}).get();
-  if (!done && done.error() == Errc::unknown_command) {
-    return refuse(
-        Error(Errc::unknown_command,
-              "the format stays as it is, because a member runs a release before 1.3. `flotilla status` shows "
-              "which"));
-  }
-  if (!done) return refuse(done.error());
-  print(stdout, "The database has the newest format.\n");
-  return Exit::done;
-}
-
 }  // namespace
 
 void add_upkeep(Program& program) {
@@ -209,10 +174,6 @@ void add_upkeep(Program& program) {
   };
   add("compact", "give unused space of a member's database back to its disk", run_compact);
   add("checkpoint", "shorten the next start of a member, by making its database durable now", run_checkpoint);
-  auto [verb, words] = program.add<FormatWords>("upgrade-format", "switch a database from 1.2 to the newest format",
-                                                upgrade_format_details, run_upgrade_format);
-  verb.add_flag("--yes", words.yes, "do not ask");
-  add_connection(verb, words.connection);
 }
 
 }  // namespace flotilla::cli

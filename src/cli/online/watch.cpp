@@ -98,7 +98,7 @@ int run_watch(const WatchWords& words) {
   auto client = connect(words.connection);
   if (!client) return refuse(client.error());
   // A subscription waits for a member for ever, so this request also reports a wrong address.
-  const auto tables = tables_with_types(*client, words.table, Consistency::local);
+  const auto tables = model::recorded_tables(*client, words.table, Consistency::local);
   if (!tables) return refuse(tables.error());
   const auto range = tables->empty() || words.prefix.empty() || words.table.empty()
                          ? model::StoredRange{.table = words.table, .low = words.prefix}

@@ -74,9 +74,6 @@ Result<Index> read_result(Client& client, const WantedResult& wanted,
   const auto call = sql::described_statement(wanted.statement, wanted.parameters, true);
   const auto answer = client::query_in_parts(client, call.name, call.args, wanted.options, decode_part);
   if (answer) return answer->index;
-  if (answer.error() == Errc::version_unsupported)
-    return fail(Errc::version_unsupported,
-                "this needs a member of version 1.3 or newer. `flotilla sql --csv` works with 1.2");
   return fail(answer.error().errc(), printable(answer.error().message()), answer.error());
 }
 

@@ -171,7 +171,7 @@ class SqlShell {
     return args_.watch ? follow(call, *found) : Exit::done;
   }
 
-  int follow(const detail::QueryCall<sql::Rows>& call, std::optional<sql::Rows> shown) {
+  int follow(const model::QueryCall<sql::Rows>& call, std::optional<sql::Rows> shown) {
     std::mutex mutex;
     std::optional<Error> refusal;
     const auto on_answer = [&](const Result<model::Answer<sql::Rows>>& answer) {
@@ -203,9 +203,8 @@ class SqlShell {
   }
 
   static Error explained(const Error& error) {
-    if (error != Errc::unknown_command && error != Errc::version_unsupported)
-      return {error.code(), printable(error.message()), error};
-    return {error.code(), "SQL needs a member of version 1.2 or newer whose program adds model::sql", error};
+    if (error != Errc::unknown_command) return {error.code(), printable(error.message()), error};
+    return {error.code(), "SQL needs a member whose program adds model::sql", error};
   }
 
   const SqlArguments& args_;

@@ -15,7 +15,7 @@ namespace flotilla::cli {
 
 Result<TableKinds> TableKinds::of(Client& client) {
   const auto recorded = model::recorded_tables(client);
-  if (!recorded) return recorded.error() == Errc::version_unsupported ? Result<TableKinds>() : fail(recorded.error());
+  if (!recorded) return fail(recorded.error());
   return client::tables_with_duplicates(client).map([&](const std::vector<std::string>& names) {
     return TableKinds{*recorded, names};
   });
@@ -33,13 +33,12 @@ bool TableKinds::has_duplicates(std::string_view table) const {
 Result<ImportTarget> ImportTarget::of(Client& client, const TableKinds& kinds, const std::string& table,
                                       bool has_duplicates) {
   const auto functions = model::functions_of(client);
-  if (!functions && functions.error() != Errc::version_unsupported) return fail(functions.error());
+  if (!functions) return fail(functions.error());
   const auto offers = [&](std::string_view name) {
-    return functions ? std::ranges::count(functions->commands, name, &model::Function::name) > 0 : name == "batch";
+    return std::ranges::count(functions->commands, name, &model::Function::name) > 0;
   };
   const auto through = [&](std::string_view name, std::string_view provider) -> Result<ImportTarget> {
-    if (offers(name))
-      return ImportTarget{table, std::string(name), kinds.find(table), functions ? functions->entry_bytes_max : 0};
+    if (offers(name)) return ImportTarget{table, std::string(name), kinds.find(table), functions->entry_bytes_max};
     return fail(Errc::unknown_command,
                 fmt::format("the table {} takes rows through the command {}, which this cluster does not offer you. "
                             "Its program must add {}, and a token needs permission to use that",

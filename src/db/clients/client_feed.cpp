@@ -142,7 +142,7 @@ struct ClientFeed::Wait {
 };
 
 ClientFeed::ClientFeed(detail::DbImpl& db, std::shared_ptr<client::FrameStream> frames, Subscribe wanted,
-                       detail::Caller caller)
+                       model::Caller caller)
     : db_(db), frames_(std::move(frames)), wanted_(std::move(wanted)), caller_(std::move(caller)) {}
 
 ClientFeed::~ClientFeed() = default;

@@ -23,7 +23,7 @@ namespace flotilla::db {
 /// feed. If that is too short, the client gets the whole content again. Thread: that of the stream.
 class ClientFeed final : public ClientFlow, public std::enable_shared_from_this<ClientFeed> {
  public:
-  ClientFeed(detail::DbImpl& db, std::shared_ptr<client::FrameStream> frames, Subscribe wanted, detail::Caller caller);
+  ClientFeed(detail::DbImpl& db, std::shared_ptr<client::FrameStream> frames, Subscribe wanted, model::Caller caller);
   ~ClientFeed() override;
 
   void go_on() override;
@@ -42,7 +42,7 @@ class ClientFeed final : public ClientFlow, public std::enable_shared_from_this<
   detail::DbImpl& db_;
   const std::shared_ptr<client::FrameStream> frames_;
   Subscribe wanted_;
-  const detail::Caller caller_;
+  const model::Caller caller_;
   std::unique_ptr<Content> content_;  ///< set while the client gets the whole content
   std::shared_ptr<Wait> wait_;        ///< set while there is nothing to send
   std::uint64_t steps_ = 0;           ///< how often the client was ready for more

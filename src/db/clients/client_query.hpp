@@ -37,7 +37,7 @@ class ClientQuery final : public ClientFlow, public std::enable_shared_from_this
 
  private:
   /// Stores the newest result, and asks the stream's thread to send it. Thread: any.
-  void store_result(const Result<detail::AnswerOf<Bytes>>& answer) {
+  void store_result(const Result<model::Answer<Bytes>>& answer) {
     auto encoded = answer.map([](const auto& one) { return client::encode(one); });
     const std::lock_guard lock(mutex_);
     memory_.set(encoded ? encoded->size() : 0);
@@ -46,7 +46,7 @@ class ClientQuery final : public ClientFlow, public std::enable_shared_from_this
 
   const std::shared_ptr<client::FrameStream> frames_;
   const std::uint64_t id_;
-  detail::LiveQuery live_;
+  model::LiveQuery live_;
   std::mutex mutex_;  ///< guards the rest
   std::optional<Result<std::string>> unsent_;
   detail::HeldMemory memory_;

@@ -34,16 +34,8 @@
 namespace flotilla::db {
 namespace {
 
-model::Functions as_in_release_1_1(model::Functions all) {
-  all.entry_bytes_max = 0;
-  for (auto* functions : {&all.commands, &all.queries}) {
-    for (model::Function& one : *functions) one.parameter_meanings.clear(), one.result_meaning.clear();
-  }
-  return all;
-}
-
 using client::Ask;
-using Right = detail::Permission::Kind;
+using Right = model::Permission::Kind;
 
 // A session with more than this is not read any more until it has less.
 constexpr std::size_t outstanding_max = 1024;
@@ -111,7 +103,7 @@ class PageReader {
 };
 
 /// Opens a read transaction, in which the caller has this right. Unless `seen` is nullptr, it receives the state.
-Result<ReadTxn> read_as(detail::DbImpl& db, const detail::Caller& caller, const detail::Permission& wanted,
+Result<ReadTxn> read_as(detail::DbImpl& db, const model::Caller& caller, const model::Permission& wanted,
                         DigestAt* seen = nullptr) {
   auto txn = db.read_local();
   if (!txn) return txn;
@@ -120,7 +112,7 @@ Result<ReadTxn> read_as(detail::DbImpl& db, const detail::Caller& caller, const 
   return allowed ? std::move(txn) : fail(allowed.error());
 }
 
-Read read_page(detail::DbImpl& db, const detail::Caller& caller, client::WantedRows wanted, const Stream& stream) {
+Read read_page(detail::DbImpl& db, const model::Caller& caller, client::WantedRows wanted, const Stream& stream) {
   return [&db, &caller, &stream, wanted = std::move(wanted), reader = std::shared_ptr<PageReader>()](
              const Turn& turn, DigestAt& seen) mutable -> Read::result_type {
     if (!reader) {
@@ -236,7 +228,8 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   std::shared_ptr<client::FrameStream> frames_;
   bool needs_token_;  ///< and has not signed in yet
   bool signs_in_ = false;
-  detail::Caller caller_;
+  bool is_earlier_client_ = false;
+  model::Caller caller_;
   Subscription revocation_;
   bool has_subscribed_ = false;
   std::shared_ptr<ClientFlow> flow_;
@@ -256,7 +249,9 @@ void ClientSession::receive(const net::ReceivedFrame& frame) {
   const client::RequestHead head = client::decode_head(in);
   if (!in.ok()) return frames_->close();
   const auto ask = static_cast<Ask>(frame.type);
-  if (ask == Ask::hello && head.timeout == client::RequestHead::wants_causes) frames_->send_causes();
+  // Such a client would not show why its hello was refused, so it gets the reason with each later request.
+  if (ask == Ask::hello && client::lacks_version(head)) is_earlier_client_ = true;
+  if (ask != Ask::hello && is_earlier_client_) return client::refuse_earlier_client(*frames_, head.id);
   Request request{.id = head.id, .call = {.caller = caller_}};
   if (needs_token_) return sign_in(request, ask, in.rest());
   known_ = true;
@@ -285,7 +280,7 @@ void ClientSession::sign_in(const Request& request, Ask ask, std::string_view to
   if (ask != Ask::hello || std::exchange(signs_in_, true)) return frames_->close();
   ++outstanding_;
   model::authenticate_token(db_.pinned(), token,
-                            [self = shared_from_this(), request](const Result<detail::Caller>& caller) {
+                            [self = shared_from_this(), request](const Result<model::Caller>& caller) {
                               self->frames_->post([self, request, caller] {
                                 if (!caller) return self->answer(request, fail(caller.error()));
                                 self->caller_ = *caller;
@@ -402,9 +397,8 @@ void ClientSession::serve(const Request& request, Ask ask, Decoder& in) {
     case Ask::query_in_parts:
     case Ask::live_query: run_query(request, in, ask); break;
     case Ask::functions:
-      answer(request, db_.queries().describe(caller_).map([&in](const model::Functions& all) {
-        return client::encode_record(in.done() ? as_in_release_1_1(all) : all);
-      }));
+      answer(request, db_.queries().describe(caller_).map(
+                          [](const model::Functions& all) { return client::encode_record(all); }));
       break;
     case Ask::events: consume(request, in); break;
     case Ask::status: answer(request, client::encode_record(db_.status())); break;

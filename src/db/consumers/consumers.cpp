@@ -16,6 +16,7 @@
 #include "db/db_impl.hpp"
 #include "db/tokens/consumer_permissions.hpp"
 #include "flotilla/encoding.hpp"
+#include "state/txn/write_txn_state.hpp"
 
 namespace flotilla {
 namespace {
@@ -42,7 +43,7 @@ Result<Bytes> all_consumers(const ReadTxn& txn) {
 /// permissions, so those of the caller are checked before: here for an acknowledgement, and otherwise in
 /// serve_consumer().
 Result<std::vector<std::string>> command_args_for(detail::DbImpl& db, const detail::ConsumerRequest& request,
-                                                  const detail::Caller& caller) {
+                                                  const model::Caller& caller) {
   if (request.action == ConsumerAction::remove) return state::consumer_removal_args(request.name);
   if (request.action == ConsumerAction::create) {
     if (db.journal() != nullptr) return state::consumer_creation_args(request.name, request.interest);
@@ -58,31 +59,20 @@ Result<std::vector<std::string>> command_args_for(detail::DbImpl& db, const deta
           [&](const db::EventPosition& position) { return state::acknowledgement_args(request.name, position.index); });
 }
 
-/// Whether the request adds or removes the row that says where a consumer began.
-bool changes_beginning(const ReadTxn& txn, const detail::ConsumerRequest& request) {
-  const auto consumer = state::consumer_in(txn.table(state::consumers_table).get(request.name), request.name);
-  if (request.action == ConsumerAction::create) return !consumer;
-  return consumer && state::creation_index_of(txn, request.name, *consumer);
-}
-
-/// Calls the command of release 1.2 if `prefers_1_2` is set, and falls back to the older one if a voter lacks it.
-void call_consumers(detail::DbImpl& db, const std::vector<std::string>& args, bool prefers_1_2,
-                    const Completion& done) {
-  const auto changed = [&db, args, prefers_1_2, done](Result<Bytes> result) {
+void call_consumers(detail::DbImpl& db, const std::vector<std::string>& args, const Completion& done) {
+  const auto changed = [done](Result<Bytes> result) {
     if (result || result.error() != Errc::unknown_command) return done(std::move(result));
-    if (prefers_1_2) return call_consumers(db, args, false, done);
     done(fail(Errc::unknown_command,
               "consumers work only once every voter has model::consumers: " + result.error().message(),
               result.error()));
   };
-  db.command(prefers_1_2 ? consumers_command_1_2 : consumers_command,
-             std::vector<std::string_view>(args.begin(), args.end()), member::Done(Completion(changed)), {});
+  db.command(consumers_command, std::vector<std::string_view>(args.begin(), args.end()),
+             member::Done(Completion(changed)), {});
 }
 
-void serve_consumer(detail::DbImpl& db, const detail::ConsumerRequest& request, const detail::Caller& caller,
+void serve_consumer(detail::DbImpl& db, const detail::ConsumerRequest& request, const model::Caller& caller,
                     const Completion& done) {
-  using Kind = detail::Permission::Kind;
-  bool prefers_1_2 = false;
+  using Kind = model::Permission::Kind;
   if (request.action != ConsumerAction::acknowledge) {
     const bool lists = request.action == ConsumerAction::list;
     const auto txn = db.read_local();
@@ -91,15 +81,14 @@ void serve_consumer(detail::DbImpl& db, const detail::ConsumerRequest& request, 
                                : caller.check(*txn, {Kind::administer, "create or remove a consumer"});
     if (!allowed) return done(fail(allowed.error()));
     if (lists) return done(all_consumers(*txn));
-    prefers_1_2 = changes_beginning(*txn, request);
   }
   const auto args = command_args_for(db, request, caller);
-  args ? call_consumers(db, *args, prefers_1_2, done) : done(fail(args.error()));
+  args ? call_consumers(db, *args, done) : done(fail(args.error()));
 }
 
 /// Wraps `done` with a check of the caller's permissions for the events of the page. A caller with a token can name any
 /// position, and the page may come from another member, so the check is made on the finished page.
-Completion with_page_check(detail::DbImpl& db, const detail::ConsumerRequest& request, const detail::Caller& caller,
+Completion with_page_check(detail::DbImpl& db, const detail::ConsumerRequest& request, const model::Caller& caller,
                            const Completion& done) {
   if (caller.name().empty() || request.read.after.empty()) return done;
   return [&db, name = request.name, caller, done](Result<Bytes> answer) {
@@ -136,11 +125,12 @@ bool is_transient(const Error& error) {
 void detail::ConsumersDeclaration::add_to(Commands& commands) const {
   Declarations::to_change(commands).has_consumers = true;
   // A consumer must get ahead even if the database is full.
-  commands.add_removing(std::string(consumers_command), state::change_consumers);
-  commands.add_removing(std::string(consumers_command_1_2), state::change_consumers_1_2);
+  commands.add_removing(std::string(consumers_command), [](WriteTxn& txn, const Args& args) {
+    return state::change_consumers(txn, args, rules_in_force());
+  });
 }
 
-void detail::ask_consumers(DB& db, const ConsumerRequest& request, const Caller& caller, Completion done) {
+void detail::ask_consumers(DB& db, const ConsumerRequest& request, const model::Caller& caller, Completion done) {
   DbImpl* const impl = DbAccess::impl_of(db);
   if (impl == nullptr) return done(fail(Errc::closed, "this DB was moved from"));
   const auto caught_up = [impl, request, caller, done = std::move(done)](const Result<Index>& committed) {

@@ -107,8 +107,7 @@ void EventPageWriter::add_event(Index index, const state::EffectRecord& record, 
     const auto [sent, is_new] =
         sent_tables_.try_emplace(known->second, static_cast<std::uint32_t>(sent_tables_.size() + 1));
     if (is_new)
-      out.u8(schema_item)
-          .bytes(encode_for_clients(with_meanings(known->second->stored, op.table, schema_.notes(), nullptr)));
+      out.u8(schema_item).bytes(encode(with_meanings(known->second->stored, op.table, schema_.notes(), nullptr)));
     table_number = sent->second;
   }
   out.u8(static_cast<std::uint8_t>(op.kind))
@@ -122,7 +121,7 @@ void EventPageWriter::add_event(Index index, const state::EffectRecord& record, 
 }
 
 Bytes EventPageWriter::finish(const ClusterId& cluster, bool is_last, std::optional<std::uint64_t> digest) {
-  // The digest is encoded like a final schema row, so that clients of release 1.1 ignore it.
+  // The digest is encoded like a final schema row.
   if (digest) Encoder(bytes_).u8(schema_item).u32(sizeof *digest).u64(*digest);
   Memory head(bytes_.data());
   BasicEncoder(head).u64(cluster.high).u64(cluster.low).u64(position_.value).u8(is_last ? 1 : 0);

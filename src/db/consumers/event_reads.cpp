@@ -43,13 +43,13 @@ Error of_another_branch(std::string_view position) {
 
 }  // namespace
 
-Result<state::StoredConsumer> consumer_for(detail::DbImpl& db, const detail::Caller& caller, const std::string& name) {
+Result<state::StoredConsumer> consumer_for(detail::DbImpl& db, const model::Caller& caller, const std::string& name) {
   return db.read_local().and_then([&](const ReadTxn& txn) { return permitted_consumer(caller, txn, name); });
 }
 
 struct EventReads::Read {
   detail::ConsumerRequest request;
-  detail::Caller caller;
+  model::Caller caller;
   Index committed;
   Completion done;
   EventClock::time_point begun = EventClock::now();
@@ -67,7 +67,7 @@ struct EventReads::Read {
   }
 };
 
-void EventReads::begin(const detail::ConsumerRequest& request, const detail::Caller& caller, Index committed,
+void EventReads::begin(const detail::ConsumerRequest& request, const model::Caller& caller, Index committed,
                        Completion done) {
   if (request.read.events_max == 0 || request.read.wait > event_wait_max || request.read.wait.count() < 0)
     return done(fail(Errc::invalid_argument, "a read asks for at least 1 event, and waits for 0 to 5 minutes"));
@@ -126,18 +126,6 @@ void EventReads::remember(const EventPosition& position) {
   if (!position.digest || std::ranges::count(recent_, position) > 0) return;
   if (recent_.size() == recent_positions_max) recent_.pop_back();
   recent_.push_front(position);
-}
-
-/// Leaves the digest out while any member runs release 1.1. A reader may take its position to any member, and that
-/// release refuses one with a digest.
-EventPosition EventReads::compatible_position(const EventPosition& position) const {
-  const auto nodes = db_.nodes();
-  for (const auto& [member, commands] : nodes->commands) {
-    if (!nodes->removed.contains(member) &&
-        !std::binary_search(commands.begin(), commands.end(), consumers_command_1_2))
-      return {position.index};
-  }
-  return position;
 }
 
 /// Returns true if the read's position belongs to this history. Otherwise, it has ended the read, made it wait, or
@@ -205,7 +193,7 @@ void EventReads::collect(const Shared& read, const state::StoredConsumer& consum
   // The member may have learned of a fork meanwhile.
   if (const auto refusal = changed_replay_error(*read, consumer)) return end(read, fail(*refusal));
   remember(read->position);
-  end(read, page.finish(db_.cluster_id(), is_last, compatible_position(read->position).digest));
+  end(read, page.finish(db_.cluster_id(), is_last, read->position.digest));
 }
 
 void EventReads::wait(const Shared& read) {
@@ -221,7 +209,7 @@ void EventReads::forward(const Shared& read, const Error& own) {
   using Action = detail::ConsumerRequest::Action;
   if (std::exchange(read->request.action, Action::read_here) == Action::read_here) return end(read, fail(own));
   const Status status = db_.status();
-  read->request.read.after = position_text(status.cluster_id, compatible_position(read->position));
+  read->request.read.after = position_text(status.cluster_id, read->position);
   if (read->only_checks) read->request.read.events_max = 1;
   // The wait is shortened because an unreachable member uses up all of it, and several may have to be asked before the
   // caller's deadline.

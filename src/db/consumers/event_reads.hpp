@@ -19,7 +19,7 @@
 namespace flotilla::db {
 
 /// Returns the row of a consumer, or an error unless the caller may read and acknowledge its events.
-Result<state::StoredConsumer> consumer_for(detail::DbImpl& db, const detail::Caller& caller, const std::string& name);
+Result<state::StoredConsumer> consumer_for(detail::DbImpl& db, const model::Caller& caller, const std::string& name);
 
 /// Thread: any. A read alternates between long jobs and waiting on the loop.
 class EventReads {
@@ -28,7 +28,7 @@ class EventReads {
 
   /// `committed` is the result of a barrier that began after the request arrived. For an acknowledgement, this function
   /// only checks that the position belongs to the history of this database.
-  void begin(const detail::ConsumerRequest& request, const detail::Caller& caller, Index committed, Completion done);
+  void begin(const detail::ConsumerRequest& request, const model::Caller& caller, Index committed, Completion done);
   /// Ends all reads. Requires: no job runs any more.
   void stop();
 
@@ -40,7 +40,6 @@ class EventReads {
   Result<void> set_position(Read& read, const state::StoredConsumer& consumer) const;
   Result<std::optional<std::uint64_t>> digest_at(Index index);
   void remember(const EventPosition& position);
-  EventPosition compatible_position(const EventPosition& position) const;
   bool check(const Shared& read);
   void prepare(const Shared& read);
   void collect(const Shared& read, const state::StoredConsumer& consumer);

@@ -136,8 +136,8 @@ void warn_of_memory_limit(const Options& options) {
   if (!options.listen.empty()) count("client_memory_bytes_max", options.client_memory_bytes_max);
   if (!options.journal_dir.empty()) count("journal_memory_bytes_max", options.journal_memory_bytes_max);
   count("pending_bytes_max", options.pending_bytes_max);
-  if (options.write_buffer_bytes != Options::automatic)
-    count("write_buffer_bytes", options.write_buffer_bytes * 5 / 2);  // one buffer fills while another is flushed
+  if (options.write_buffer_bytes)
+    count("write_buffer_bytes", *options.write_buffer_bytes * 5 / 2);  // one buffer fills while another is flushed
   count("log_cache_bytes", options.log_cache_bytes);
   count("feed_bytes_max", options.feed_bytes_max);
   const MemoryLimit limit = cgroup_memory_limit();

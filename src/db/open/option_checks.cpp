@@ -217,8 +217,8 @@ Result<void> limit_numbers(Options& options) {
   if (options.query_threads == 0 || options.query_threads > service_threads_limit)
     return outside("query_threads", std::to_string(options.query_threads),
                    fmt::format("1 to {}", service_threads_limit));
-  if (const std::size_t bytes = options.write_buffer_bytes;
-      bytes != 0 && bytes != Options::automatic && (bytes < 4096 || bytes > 8ull << 30))
+  if (const std::size_t bytes = options.write_buffer_bytes.value_or(0);
+      bytes != 0 && (bytes < 4096 || bytes > 8ull << 30))
     return outside("write_buffer_bytes", std::to_string(bytes), "automatic, 0, or 4 KiB to 8 GiB");
   if (options.connections_max == 0) return outside("connections_max", "0", "at least 1");
   if (options.unclassified_max == 0) return outside("unclassified_max", "0", "at least 1");
@@ -236,7 +236,6 @@ bool must_stay_local(const Options& options) {
 }
 
 Result<void> check_options(Options& options) {
-  if (options.found) options.bootstrap = true;
   if (auto valid = limit_numbers(options); !valid) return valid;
   for (const std::string& text : options.skip_entries) {
     const auto id = state::parse_entry_id(text);

@@ -78,10 +78,12 @@ Result<void> set_write_buffer(Options& options, const OptionText& given) {
   const std::string_view text = detail::trimmed(given.text);
   const bool is_automatic = text == "automatic" || text == "auto";
   if (is_automatic || text == "off") {
-    options.write_buffer_bytes = is_automatic ? Options::automatic : 0;
+    options.write_buffer_bytes = is_automatic ? Options::automatic : std::optional<std::size_t>(0);
     return {};
   }
-  const auto parsed = set_field<&Options::write_buffer_bytes>(options, given);
+  std::size_t bytes = 0;
+  const auto parsed = parse_option(given, bytes);
+  if (parsed) options.write_buffer_bytes = bytes;
   return parsed ? parsed
                 : fail(Errc::invalid_argument, "automatic, off, or " + parsed.error().message(), parsed.error());
 }

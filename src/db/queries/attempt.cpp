@@ -50,7 +50,7 @@ Error error_of_function(const Error& error) {
 
 Result<Bytes> ending_of(const std::function<Result<Bytes>()>& function) try {
   return function().map_error(error_of_function);
-} catch (const Rejected& rejected) {
+} catch (const model::Rejected& rejected) {
   return fail(error_of_function(rejected.error()));
 } catch (const tl::bad_expected_access<Error>& failed) {
   return fail(error_of_function(failed.error()));
@@ -71,7 +71,7 @@ bool fits_stored_type(const TableDeclaration& declared, const state::StoredForma
 struct Attempt::Parts {
   const ReadTxn& txn;
   const Member member;
-  const Caller caller;
+  const model::Caller caller;
   std::vector<ReadCheck> checks;
   const state::StoredSchema* const schema = state::stored_schema_of(txn);
   std::vector<RowWrite> writes = {};
@@ -82,7 +82,7 @@ struct Attempt::Parts {
   std::exception_ptr refusal = {};                   ///< the first one of a write or a late read, which counts too
   Result<Bytes> ending = {};
 
-  Result<void> permit(Permission::Kind kind, std::string_view table = {}) const {
+  Result<void> permit(model::Permission::Kind kind, std::string_view table = {}) const {
     if (caller.name().empty()) return {};
     if (auto refused = state::refuse_transaction(caller.name())) return fail(std::move(*refused));
     const Reading::Unnoticed unnoticed(txn);
@@ -90,11 +90,11 @@ struct Attempt::Parts {
   }
 
   [[noreturn]] void refuse_late_read() {
-    const Rejected late(
+    const model::Rejected late(
         Errc::invalid_argument,
         "a transaction must read before its first write, because it does not see its own writes. Move this read up");
     if (!refusal) refusal = std::make_exception_ptr(late);
-    throw Rejected(late);
+    throw model::Rejected(late);
   }
 
   /// Once there are writes, this allows only what a loop over an index needs: single rows that were not written.
@@ -161,23 +161,23 @@ struct Attempt::Parts {
   }
 };
 
-Attempt::Attempt(const ReadTxn& txn, const Member& member, Caller caller, std::vector<ReadCheck> earlier)
+Attempt::Attempt(const ReadTxn& txn, const Member& member, model::Caller caller, std::vector<ReadCheck> earlier)
     : parts_(new Parts{txn, member, std::move(caller), std::move(earlier)}) {}
 
 Attempt::~Attempt() = default;
 
 Result<void> Attempt::compare() const {
   const Parts& parts = *parts_;
-  if (auto allowed = parts.permit(Permission::Kind::nothing); !allowed) return allowed;
+  if (auto allowed = parts.permit(model::Permission::Kind::nothing); !allowed) return allowed;
   if (!state::are_valid(parts.checks)) return fail(invalid_basis());
-  const auto may_read = [&parts](std::string_view table) { return parts.permit(Permission::Kind::read, table); };
+  const auto may_read = [&parts](std::string_view table) { return parts.permit(model::Permission::Kind::read, table); };
   const Result<void> same = state::compare(parts.txn, parts.schema, parts.txn.index(), parts.checks, may_read);
   return parts.txn.error() ? fail(*parts.txn.error()) : same;
 }
 
 Result<void> Attempt::run(const std::function<Result<Bytes>()>& function, const StopReason& stop_reason) {
   Parts& parts = *parts_;
-  if (auto allowed = parts.permit(Permission::Kind::nothing); !allowed) return allowed;
+  if (auto allowed = parts.permit(model::Permission::Kind::nothing); !allowed) return allowed;
   if (!state::are_valid(parts.checks)) return fail(invalid_basis());
   std::optional<Error> stopped;
   std::optional<QueryScope> scope;
@@ -200,7 +200,7 @@ Result<void> Attempt::run(const std::function<Result<Bytes>()>& function, const 
   if (!parts.ending && model::is_denied(parts.ending.error())) return fail(parts.ending.error());
   for (std::size_t at = 0; at < reads.spans.size(); ++at) {
     if (at > 0 && reads.spans[at].table == reads.spans[at - 1].table) continue;
-    if (auto allowed = parts.permit(Permission::Kind::read, reads.spans[at].table); !allowed) return allowed;
+    if (auto allowed = parts.permit(model::Permission::Kind::read, reads.spans[at].table); !allowed) return allowed;
   }
   Result<void> fits = parts.add_checks(std::move(reads));
   if (fits && parts.ending) fits = parts.check_sizes();
@@ -225,15 +225,16 @@ const ReadTxn& Attempt::snapshot_for_schema() const noexcept {
 void Attempt::check_writable(std::string_view table) {
   Parts& parts = *parts_;
   if (parts.writable.contains(table)) return;
-  if (const auto allowed = parts.permit(Permission::Kind::write, table); !allowed) {
+  if (const auto allowed = parts.permit(model::Permission::Kind::write, table); !allowed) {
     parts.denial = allowed.error();
-    throw Rejected(Errc::invalid_argument, allowed.error().message());
+    throw model::Rejected(Errc::invalid_argument, allowed.error().message());
   }
   if (!parts.member.program.writable.contains(table)) {
-    throw Rejected(Errc::invalid_argument,
-                   fmt::format("transactions cannot write to {}. The program must declare that table, and pass it to "
-                               "model::writable(). Otherwise, use a command",
-                               in_quotes(table)));
+    throw model::Rejected(
+        Errc::invalid_argument,
+        fmt::format("transactions cannot write to {}. The program must declare that table, and pass it to "
+                    "model::writable(). Otherwise, use a command",
+                    in_quotes(table)));
   }
   const state::KnownTable* const known = state::owning_table(parts.schema, table);
   if (known == nullptr || parts.schema->is_being_filled(table)) refuse_until_migrated(table);
@@ -247,10 +248,11 @@ void Attempt::write(RowWrite write) {
   const TableDeclaration& declared = *state::find_table(parts.member.program, write.table);
   if (write.row && !fits_stored_type(declared, known.stored.format, *write.row)) refuse_until_migrated(write.table);
   if (!parts.written.emplace(write.table, write.key).second) {
-    throw Rejected(Errc::invalid_argument,
-                   fmt::format("the transaction writes the row {} of {} twice, so it would lose the first change. "
-                               "Write each row once",
-                               state::key_text(known.stored.key_type, write.key), write.table));
+    throw model::Rejected(
+        Errc::invalid_argument,
+        fmt::format("the transaction writes the row {} of {} twice, so it would lose the first change. "
+                    "Write each row once",
+                    state::key_text(known.stored.key_type, write.key), write.table));
   }
   write.schema = known.hash;
   constexpr std::size_t encoding_bytes_max = 24;

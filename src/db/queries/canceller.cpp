@@ -4,7 +4,7 @@
 
 #include "flotilla/waiting.hpp"
 
-namespace flotilla::detail {
+namespace flotilla::model {
 
 struct Canceller::State {
   std::mutex mutex;
@@ -37,4 +37,4 @@ std::shared_ptr<void> Canceller::listen(std::function<void()> notify) const {
           }};
 }
 
-}  // namespace flotilla::detail
+}  // namespace flotilla::model

@@ -72,9 +72,9 @@ struct LiveQueries::SharedQuery : WatchedReads::Reads, std::enable_shared_from_t
   std::optional<Clock::time_point> due;  ///< set while it is in `scheduled_`
 };
 
-class LiveQueries::Subscriber final : public detail::LiveQuery::State, public std::enable_shared_from_this<Subscriber> {
+class LiveQueries::Subscriber final : public model::LiveQuery::State, public std::enable_shared_from_this<Subscriber> {
  public:
-  Subscriber(std::shared_ptr<LiveQueries> owner, client::WantedQuery call, detail::AnswerHandler<Bytes> handler)
+  Subscriber(std::shared_ptr<LiveQueries> owner, client::WantedQuery call, model::AnswerHandler<Bytes> handler)
       : wanted(std::move(call)), slot(std::move(handler)), owner_(std::move(owner)) {}
 
   void end() override {
@@ -142,7 +142,7 @@ void LiveQueries::submit_after(std::chrono::milliseconds delay, std::function<vo
   db_.later(delay, [self = shared_from_this(), work = std::move(work)] { self->submit(work); });
 }
 
-Result<detail::LiveQuery> LiveQueries::add(client::WantedQuery wanted, detail::AnswerHandler<Bytes> handler) {
+Result<model::LiveQuery> LiveQueries::add(client::WantedQuery wanted, model::AnswerHandler<Bytes> handler) {
   if (auto refused = db_.refuse()) return fail(std::move(*refused));
   if (!handler) return fail(Errc::invalid_argument, "a live query needs a handler");
   if (const auto txn = db_.read_local()) {
@@ -169,7 +169,7 @@ Result<detail::LiveQuery> LiveQueries::add(client::WantedQuery wanted, detail::A
     }
   }
   catch_up(subscriber);
-  return detail::LiveQuery(subscriber);
+  return model::LiveQuery(subscriber);
 }
 
 /// Waits, without blocking, until the member is as current as the subscriber's options demand.

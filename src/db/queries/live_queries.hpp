@@ -43,7 +43,7 @@ class LiveQueries : public std::enable_shared_from_this<LiveQueries> {
  public:
   explicit LiveQueries(detail::DbImpl& db) : db_(db) {}
 
-  Result<detail::LiveQuery> add(client::WantedQuery wanted, detail::AnswerHandler<Bytes> handler);
+  Result<model::LiveQuery> add(client::WantedQuery wanted, model::AnswerHandler<Bytes> handler);
   /// Ends all live queries, and waits for their handlers.
   void stop();
 

@@ -16,7 +16,7 @@ namespace flotilla::db {
 class OfferedQueries : public std::enable_shared_from_this<OfferedQueries> {
  public:
   /// Returns a handle whose destruction removes the query. If the name is taken, it adds nothing and returns nullptr.
-  std::shared_ptr<void> add(const std::string& name, detail::QueryFn run) {
+  std::shared_ptr<void> add(const std::string& name, model::QueryFn run) {
     const auto remove = [self = shared_from_this(), name](void*) {
       const std::lock_guard lock(self->mutex_);
       self->all_.erase(name);
@@ -39,7 +39,7 @@ class OfferedQueries : public std::enable_shared_from_this<OfferedQueries> {
 
  private:
   std::mutex mutex_;
-  std::map<std::string, detail::QueryFn, std::less<>> all_;
+  std::map<std::string, model::QueryFn, std::less<>> all_;
 };
 
 }  // namespace flotilla::db

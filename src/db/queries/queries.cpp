@@ -29,7 +29,7 @@ Error error_of_query(const Error& error) {
   return {is_kept ? error.errc() : Errc::command_failed, error.message().substr(0, text_bytes_max), error};
 }
 
-bool is_linearizable(const detail::QueryOptions& options) {
+bool is_linearizable(const model::QueryOptions& options) {
   return options.consistency == Consistency::linearizable;
 }
 
@@ -88,12 +88,12 @@ void Queries::submit(std::string_view name, Clock::time_point deadline, std::fun
                 .fail = [once](const Error& why) { once(&why); }});
 }
 
-Queries::Clock::time_point Queries::deadline_of(const detail::QueryOptions& options) const {
+Queries::Clock::time_point Queries::deadline_of(const model::QueryOptions& options) const {
   return net::until(options.timeout.value_or(db_.options().command_timeout));
 }
 
 Result<Queries::Answer> Queries::run(std::string_view name, const std::vector<Bytes>& args,
-                                     const detail::QueryOptions& options, const detail::Abandoned& abandoned) {
+                                     const model::QueryOptions& options, const detail::Abandoned& abandoned) {
   const Clock::time_point deadline = deadline_of(options);
   const bool waits = is_linearizable(options) || options.at_least;
   const auto txn =
@@ -105,8 +105,8 @@ Result<Queries::Answer> Queries::run(std::string_view name, const std::vector<By
 }
 
 Result<Queries::Answer> Queries::run_confirmed(std::string_view name, const std::vector<Bytes>& args,
-                                               const detail::Caller& caller, const detail::Abandoned& abandoned) {
-  const detail::QueryOptions options{.consistency = Consistency::local, .caller = caller};
+                                               const model::Caller& caller, const detail::Abandoned& abandoned) {
+  const model::QueryOptions options{.consistency = Consistency::local, .caller = caller};
   const Clock::time_point deadline = deadline_of(options);
   DigestAt seen;
   Result<Answer> result = run_now({name, args, options, deadline, abandoned}, seen);
@@ -154,7 +154,7 @@ void Queries::finish(const std::shared_ptr<const Started>& call, Result<Answer> 
   db_.when_confirmed(seen, release, call_until(call->deadline));
 }
 
-void Queries::catch_up(const detail::QueryOptions& options, std::function<void(const Result<void>&)> done) {
+void Queries::catch_up(const model::QueryOptions& options, std::function<void(const Result<void>&)> done) {
   if (auto refused = db_.refuse()) return done(fail(std::move(*refused)));
   if (!is_linearizable(options) && !options.at_least) return done({});
   db_.barrier([done = std::move(done)](
@@ -174,7 +174,7 @@ Result<Queries::Answer> Queries::run_now(const Call& call, DigestAt& seen) {
   return run_in(*txn, call, nullptr);
 }
 
-Result<void> Queries::admit(const ReadTxn& txn, std::string_view name, const detail::Caller& caller) const {
+Result<void> Queries::admit(const ReadTxn& txn, std::string_view name, const model::Caller& caller) const {
   if (auto allowed = caller.check(txn, {model::Permission::Kind::query, name}); !allowed) return allowed;
   if (db_.declarations().queries.contains(name) || built_in_query(name) != nullptr || offered_->has(name)) return {};
   if (name == sql_query)
@@ -240,7 +240,7 @@ Result<Bytes> Queries::invoke(const ReadTxn& txn, const Call& call) const {
       } else {
         result = offered_->run(call.name, txn, Args(args));
       }
-    } catch (const detail::Rejected& rejected) {
+    } catch (const model::Rejected& rejected) {
       result = fail(rejected.error());
     }
   });
@@ -251,7 +251,7 @@ Result<Bytes> Queries::invoke(const ReadTxn& txn, const Call& call) const {
   return result ? std::move(result) : fail(error_of_query(result.error()));
 }
 
-Result<model::Functions> Queries::describe(const detail::Caller& caller) {
+Result<model::Functions> Queries::describe(const model::Caller& caller) {
   std::optional<ReadTxn> txn;
   if (!caller.name().empty()) {
     auto opened = db_.read_local();
@@ -274,6 +274,6 @@ Result<model::Functions> Queries::describe(const detail::Caller& caller) {
 
 }  // namespace flotilla::db
 
-std::shared_ptr<void> flotilla::detail::offer_query(DB& db, const std::string& name, QueryFn run) {
+std::shared_ptr<void> flotilla::detail::offer_query(DB& db, const std::string& name, model::QueryFn run) {
   return DbAccess::impl_of(db)->queries().offered().add(name, std::move(run));
 }

@@ -27,14 +27,14 @@ namespace flotilla::db {
 /// Thread: any.
 class Queries {
  public:
-  using Answer = detail::AnswerOf<Bytes>;
+  using Answer = model::Answer<Bytes>;
   using Clock = std::chrono::steady_clock;
   using OfferPart = std::function<bool(std::string_view)>;  ///< see detail::QueryScope::offer_part
   /// One call of a query. It only refers to its parts, which the caller must keep alive.
   struct Call {
     std::string_view name;
     const std::vector<Bytes>& args;
-    const detail::QueryOptions& options;
+    const model::QueryOptions& options;
     Clock::time_point deadline;
     const detail::Abandoned& abandoned;
     OfferPart offer_part = {};
@@ -43,24 +43,24 @@ class Queries {
   explicit Queries(detail::DbImpl& db);
 
   /// Waits until the member is as current as the options demand, and runs the query on this thread.
-  Result<Answer> run(std::string_view name, const std::vector<Bytes>& args, const detail::QueryOptions& options,
+  Result<Answer> run(std::string_view name, const std::vector<Bytes>& args, const model::QueryOptions& options,
                      const detail::Abandoned& abandoned = {});
   /// See detail::query_confirmed().
-  Result<Answer> run_confirmed(std::string_view name, const std::vector<Bytes>& args, const detail::Caller& caller,
+  Result<Answer> run_confirmed(std::string_view name, const std::vector<Bytes>& args, const model::Caller& caller,
                                const detail::Abandoned& abandoned);
   /// Like run(), but returns at once. The query runs on a thread of the pool.
   void start(client::WantedQuery wanted, detail::AnswerCompletion done, detail::Abandoned abandoned = {},
              OfferPart offer_part = {});
   /// Lists the commands and queries that the caller may use.
-  Result<model::Functions> describe(const detail::Caller& caller);
+  Result<model::Functions> describe(const model::Caller& caller);
 
   // The steps of a call, for live queries:
 
   /// Fails if the caller may not run the query, or if there is none of this name.
-  Result<void> admit(const ReadTxn& txn, std::string_view name, const detail::Caller& caller) const;
-  Clock::time_point deadline_of(const detail::QueryOptions& options) const;
+  Result<void> admit(const ReadTxn& txn, std::string_view name, const model::Caller& caller) const;
+  Clock::time_point deadline_of(const model::QueryOptions& options) const;
   /// Calls `done` once this member is as current as the options demand.
-  void catch_up(const detail::QueryOptions& options, std::function<void(const Result<void>&)> done);
+  void catch_up(const model::QueryOptions& options, std::function<void(const Result<void>&)> done);
   /// Runs the query in `txn`. Unless `reads` is nullptr, it receives the read set, even if the query fails.
   Result<Answer> run_in(const ReadTxn& txn, const Call& call, state::ReadSet* reads);
   /// Whether the result follows from the data, unlike an error of the member. It holds until the read set changes.

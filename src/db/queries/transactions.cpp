@@ -155,7 +155,7 @@ Result<Bytes> transact(DB& db, std::string_view label, const std::function<Resul
   if (Transacting::runs_in_this_thread) {
     return fail(Errc::invalid_argument,
                 "a transaction cannot begin within another one, because it would commit once for each of that one's "
-                "attempts. Pass the outer Transaction to this function");
+                "attempts. Pass the outer model::Transaction to this function");
   }
   return Transacting(*impl, label, function, options).run();
 }

@@ -75,7 +75,7 @@ class WaitingCalls::Inbox {
 };
 
 struct WaitingCalls::Waiter {
-  Waiter(std::shared_ptr<Inbox> its_inbox, Completion completion, const detail::WaitOptions& its_options,
+  Waiter(std::shared_ptr<Inbox> its_inbox, Completion completion, const model::WaitOptions& its_options,
          std::uint64_t its_number)
       : inbox(std::move(its_inbox)),
         done(std::move(completion)),
@@ -102,7 +102,7 @@ struct WaitingCalls::Waiter {
 
   const std::shared_ptr<Inbox> inbox;
   Completion done;
-  const detail::WaitOptions options;
+  const model::WaitOptions options;
   const Clock::time_point deadline;
   const std::uint64_t number;
   std::shared_ptr<void> cancellation;
@@ -133,7 +133,7 @@ WaitingCalls::~WaitingCalls() {
   stop();
 }
 
-void WaitingCalls::add(std::string name, std::vector<Bytes> args, Completion done, const detail::WaitOptions& options) {
+void WaitingCalls::add(std::string name, std::vector<Bytes> args, Completion done, const model::WaitOptions& options) {
   if (auto refused = db_.refuse()) return done(fail(std::move(*refused)));
   if (inbox_->waiters >= db_.options().pending_calls_max)
     return done(fail(Errc::overloaded, "as many calls wait as Options::pending_calls_max allows"));

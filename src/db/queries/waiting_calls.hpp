@@ -46,7 +46,7 @@ class WaitingCalls {
   WaitingCalls& operator=(const WaitingCalls&) = delete;
   ~WaitingCalls();
 
-  void add(std::string name, std::vector<Bytes> args, Completion done, const detail::WaitOptions& options);
+  void add(std::string name, std::vector<Bytes> args, Completion done, const model::WaitOptions& options);
   /// Ends the waiters that are queued. The others get the results of their attempts.
   void stop();
   bool is_current() const;

@@ -40,7 +40,7 @@ state::TokenLookup lookup_in(const Table& tokens) {
 }
 
 /// nullopt if this member does not know the secret, which may only mean that it lags behind.
-using FoundHolder = std::optional<Result<detail::Caller>>;
+using FoundHolder = std::optional<Result<model::Caller>>;
 
 FoundHolder holder_of_token(const SharedTime& time, const ReadTxn& txn, std::string_view name, std::string_view hash) {
   const Table tokens = txn.table(state::tokens_table);
@@ -79,14 +79,14 @@ FoundHolder holder_of(DB& db, std::string_view token) {
 
 }  // namespace
 
-detail::Caller detail::Callers::make(std::string_view name, std::uint64_t id, std::uint64_t secret, LogTime end,
-                                     SharedTime time) {
-  Caller caller;
+model::Caller detail::Callers::make(std::string_view name, std::uint64_t id, std::uint64_t secret, LogTime end,
+                                    SharedTime time) {
+  model::Caller caller;
   caller.token_ = std::make_shared<const Held>(Held{{std::string(name), id, secret}, end, std::move(time)});
   return caller;
 }
 
-Result<state::StoredToken> detail::Callers::token_of(const Caller& caller, const ReadTxn& txn) {
+Result<state::StoredToken> detail::Callers::token_of(const model::Caller& caller, const ReadTxn& txn) {
   const auto& held = static_cast<const Held&>(*caller.token_);
   const Table tokens = txn.table(state::tokens_table);
   const auto token_at = [&](LogTime time) -> Result<state::StoredToken> {
@@ -100,37 +100,37 @@ Result<state::StoredToken> detail::Callers::token_of(const Caller& caller, const
   return token;
 }
 
-Result<void> detail::Caller::check(const ReadTxn& txn, const Permission& wanted) const {
+Result<void> model::Caller::check(const ReadTxn& txn, const model::Permission& wanted) const {
   if (!token_) return {};
-  const auto token = Callers::token_of(*this, txn);
+  const auto token = detail::Callers::token_of(*this, txn);
   if (!token) return fail(token.error());
-  return state::permit(name(), token->rights, wanted, ReadTxnState::of(txn).catalog().schema.get());
+  return state::permit(name(), token->rights, wanted, detail::ReadTxnState::of(txn).catalog().schema.get());
 }
 
-Result<state::CallerName> detail::Callers::admit(const Caller& caller, const ReadTxn& txn, const Declarations& program,
-                                                 std::string_view command, std::span<const std::string_view> args) {
+Result<state::CallerName> detail::Callers::admit(const model::Caller& caller, const ReadTxn& txn,
+                                                 const Declarations& program, std::string_view command,
+                                                 std::span<const std::string_view> args) {
   const auto token = token_of(caller, txn);
   if (!token) return fail(token.error());
   // A standard table command needs no permission of its own. It is confined to the token's tables when it runs, so only
   // a token that may write nothing is refused here.
   const bool is_transaction = is_transaction_command(command) && !program.writable.empty();
   const bool is_confined = is_transaction || program.table_commands.contains(command);
-  if (command == tokens_command_1_2) {
+  if (command == tokens_command) {
     if (auto allowed = state::permit_token_change(caller.name(), token->rights, Args(args)); !allowed)
       return fail(allowed.error());
   } else if (!is_confined || token->rights.write.empty()) {
     const bool names_table = !is_transaction && !args.empty() && !command.ends_with("batch");
-    const Permission wanted = is_confined ? Permission{Permission::Kind::write, names_table ? args[0] : "*"}
-                                          : Permission{Permission::Kind::command, command};
+    const model::Permission wanted =
+        is_confined ? model::Permission{model::Permission::Kind::write, names_table ? args[0] : "*"}
+                    : model::Permission{model::Permission::Kind::command, command};
     if (auto allowed = state::permit(caller.name(), token->rights, wanted, nullptr); !allowed)
       return fail(allowed.error());
   }
-  state::CallerName logged{caller.name(), token->id, is_confined};
-  if (token->has_1_2_format() || state::CallerParts::of(caller.name()).user) logged.secret = caller.token_->secret;
-  return logged;
+  return state::CallerName{caller.name(), token->id, is_confined, caller.token_->secret};
 }
 
-std::string detail::Callers::own_request_id(const Caller& caller, const std::string& id) {
+std::string detail::Callers::own_request_id(const model::Caller& caller, const std::string& id) {
   if (caller.name().empty() || id.empty() || id.size() > state::request_id_bytes_max) return id;
   const bool fits = caller.name().size() + 1 + id.size() <= state::request_id_bytes_max;
   if (state::CallerParts::of(caller.name()).user) {
@@ -140,7 +140,7 @@ std::string detail::Callers::own_request_id(const Caller& caller, const std::str
   return fmt::format("{}{}{}", caller.name(), fits ? '/' : '#', fits ? id : detail::sha256(id));
 }
 
-void model::authenticate_token(DB& db, std::string_view token, CompletionOf<Caller> done) {
+void model::authenticate_token(DB& db, std::string_view token, CompletionOf<model::Caller> done) {
   if (auto known = holder_of(db, token)) return done(std::move(*known));
   // The token may be newer than this member's state, so the member catches up before it refuses the token.
   db.barrier([&db = db.pinned(), text = std::string(token), done = std::move(done)](const Result<Index>& reached) {
@@ -149,7 +149,7 @@ void model::authenticate_token(DB& db, std::string_view token, CompletionOf<Call
   });
 }
 
-Result<Subscription> model::on_revocation(DB& db, const Caller& caller, std::function<void()> revoked) {
+Result<Subscription> model::on_revocation(DB& db, const model::Caller& caller, std::function<void()> revoked) {
   if (caller.name().empty()) return Subscription();
   const auto check =
       std::make_shared<const FeedHandler>([&db = db.pinned(), caller, revoked = std::move(revoked)](const News&) {

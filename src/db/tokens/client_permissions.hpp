@@ -10,10 +10,10 @@ namespace flotilla::db {
 /// Returns the permission that a request needs regardless of its fields. The switch has no default, so a new request
 /// does not compile without a rule. Where the result is `nothing`, the request's handler checks the table, command or
 /// query that it names.
-inline detail::Permission permission_for(client::Ask ask) {
+inline model::Permission permission_for(client::Ask ask) {
   using enum client::Ask;
-  constexpr auto administer = detail::Permission::Kind::administer;
-  constexpr auto monitor = detail::Permission::Kind::monitor;
+  constexpr auto administer = model::Permission::Kind::administer;
+  constexpr auto monitor = model::Permission::Kind::monitor;
   switch (ask) {
     case hello:
     case command:
@@ -27,7 +27,7 @@ inline detail::Permission permission_for(client::Ask ask) {
     case tables:  // this and the next three omit what the token may not use
     case duplicates:
     case schema:
-    case functions: return {detail::Permission::Kind::nothing};
+    case functions: return {model::Permission::Kind::nothing};
     case status: return {monitor, "see the status"};
     case metrics: return {monitor, "see the metrics"};
     case change: return {administer, "change the members or the leader"};
@@ -41,8 +41,8 @@ inline detail::Permission permission_for(client::Ask ask) {
   return {administer};
 }
 
-inline Result<void> check_subscription(const detail::Caller& caller, const ReadTxn& txn, const Subscribe& wanted) {
-  using Kind = detail::Permission::Kind;
+inline Result<void> check_subscription(const model::Caller& caller, const ReadTxn& txn, const Subscribe& wanted) {
+  using Kind = model::Permission::Kind;
   if (wanted.table.empty() && wanted.topic.empty()) {
     return caller.check(txn, {Kind::read, "*"}).and_then([&] {
       return caller.check(txn, {Kind::administer, "watch all tables at once"});

@@ -9,11 +9,11 @@
 namespace flotilla::db {
 namespace {
 
-Result<void> check_interest(const detail::Caller& caller, const ReadTxn& txn, const model::Interest& interest) {
+Result<void> check_interest(const model::Caller& caller, const ReadTxn& txn, const model::Interest& interest) {
   Result<void> allowed = interest == model::Interest() ? check_subscription(caller, txn, {}) : Result<void>();
   for (const auto* const names : {&interest.tables, &interest.topics}) {
     for (const std::string& one : *names) {
-      if (allowed) allowed = caller.check(txn, {detail::Permission::Kind::read, one});
+      if (allowed) allowed = caller.check(txn, {model::Permission::Kind::read, one});
     }
   }
   return allowed;
@@ -21,10 +21,10 @@ Result<void> check_interest(const detail::Caller& caller, const ReadTxn& txn, co
 
 }  // namespace
 
-Result<state::StoredConsumer> permitted_consumer(const detail::Caller& caller, const ReadTxn& txn,
+Result<state::StoredConsumer> permitted_consumer(const model::Caller& caller, const ReadTxn& txn,
                                                  std::string_view name) {
   auto consumer = state::consumer_in(txn.table(state::consumers_table).get(name), name);
-  const auto consumes = caller.check(txn, {detail::Permission::Kind::consume, name});
+  const auto consumes = caller.check(txn, {model::Permission::Kind::consume, name});
   if (consumes) return consumer;
   // Without the permission `consume`, the token may still have a grant in the form of release 1.1.
   const auto token = detail::Callers::token_of(caller, txn);
@@ -34,7 +34,7 @@ Result<state::StoredConsumer> permitted_consumer(const detail::Caller& caller, c
   return reads ? consumer : fail(reads.error());
 }
 
-Result<void> permit_page(const detail::Caller& caller, const ReadTxn& txn, std::string_view name,
+Result<void> permit_page(const model::Caller& caller, const ReadTxn& txn, std::string_view name,
                          const model::EventPage& page) {
   const auto consumer = permitted_consumer(caller, txn, name);
   const auto token = detail::Callers::token_of(caller, txn);

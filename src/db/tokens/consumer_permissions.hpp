@@ -9,10 +9,10 @@
 namespace flotilla::db {
 
 /// Returns the consumer, if the caller may read and acknowledge its events.
-Result<state::StoredConsumer> permitted_consumer(const detail::Caller& caller, const ReadTxn& txn,
+Result<state::StoredConsumer> permitted_consumer(const model::Caller& caller, const ReadTxn& txn,
                                                  std::string_view name);
 /// Fails if the page has an event from before the consumer was created. Requires: the caller has a name.
-Result<void> permit_page(const detail::Caller& caller, const ReadTxn& txn, std::string_view name,
+Result<void> permit_page(const model::Caller& caller, const ReadTxn& txn, std::string_view name,
                          const model::EventPage& page);
 
 }  // namespace flotilla::db

@@ -76,24 +76,24 @@ std::string_view sentence_for(Outcome outcome) {
 
 }  // namespace
 
-bool detail::Callers::is_end_user(const Caller& caller) {
+bool detail::Callers::is_end_user(const model::Caller& caller) {
   return state::CallerParts::of(caller.name()).user && !static_cast<const Held&>(*caller.token_).is_through_application;
 }
 
-detail::Caller detail::Callers::through_application(const Caller& caller) {
+model::Caller detail::Callers::through_application(const model::Caller& caller) {
   if (!is_end_user(caller)) return caller;
   const auto held = std::make_shared<Held>(static_cast<const Held&>(*caller.token_));
   held->is_through_application = true;
-  Caller same;
+  model::Caller same;
   same.token_ = held;
   return same;
 }
 
-bool detail::is_end_user(const Caller& caller) {
+bool detail::is_end_user(const model::Caller& caller) {
   return Callers::is_end_user(caller);
 }
 
-detail::Caller detail::through_application(const Caller& caller) {
+model::Caller detail::through_application(const model::Caller& caller) {
   return Callers::through_application(caller);
 }
 

@@ -20,7 +20,7 @@ Error without_details(const Error& error, const LogSink& log);
 
 /// Applies that filter to a result, if its caller is an end user.
 template <class T>
-Result<T> shown_to(const detail::Caller& caller, Result<T> result, const LogSink& log) {
+Result<T> shown_to(const model::Caller& caller, Result<T> result, const LogSink& log) {
   if (result || !detail::is_end_user(caller)) return result;
   return fail(without_details(result.error(), log));
 }

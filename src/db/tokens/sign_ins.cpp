@@ -23,7 +23,7 @@ namespace {
 
 template <class Database>
 Result<Bytes> call_for_sign_ins(Database& database, const std::vector<std::string>& args) {
-  return database.command_until_known(tokens_command_1_2, args).map_error(detail::SignInCall::explained);
+  return database.command_until_known(tokens_command, args).map_error(detail::SignInCall::explained);
 }
 
 template <class Database>
@@ -86,7 +86,7 @@ SignInCall SignInCall::end(std::string_view issuer, std::string_view user) {
   return {state::sign_out_args({issuer, user})};
 }
 
-Result<SignInCall> SignInCall::end(const Caller& caller) {
+Result<SignInCall> SignInCall::end(const model::Caller& caller) {
   const auto [name, id, secret] = Callers::identity_of(caller);
   const auto parts = state::CallerParts::of(name);
   if (!parts.user) return fail(no_sign_in());
@@ -94,15 +94,13 @@ Result<SignInCall> SignInCall::end(const Caller& caller) {
 }
 
 std::string_view SignInCall::command() {
-  return tokens_command_1_2;
+  return tokens_command;
 }
 
 Error SignInCall::explained(const Error& error) {
   if (error != Errc::unknown_command) return error;
   return {error.code(),
-          "sign-ins work only once every voter has model::tokens of release 1.2 (in Python, tokens=True): " +
-              error.message(),
-          error};
+          "sign-ins work only once every voter has model::tokens (in Python, tokens=True): " + error.message(), error};
 }
 
 Result<model::SignIn> SignInCall::issued(std::string_view result) const {

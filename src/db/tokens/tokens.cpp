@@ -13,6 +13,8 @@
 #include "flotilla/detail/sha.hpp"
 #include "flotilla/encoding.hpp"
 #include "state/access/token_rows.hpp"
+#include "state/earlier/first_tokens.hpp"
+#include "state/txn/write_txn_state.hpp"
 
 namespace flotilla {
 namespace {
@@ -21,22 +23,14 @@ namespace {
 constexpr std::size_t token_page_bytes = 1U << 20;
 constexpr std::chrono::seconds token_command_timeout{30};
 
-/// Without `with_1_2_fields`, the result has only what a client of release 1.1 can decode.
-model::TokenInfo info_of(std::string_view name, const state::StoredToken& token, bool with_1_2_fields) {
+model::TokenInfo info_of(std::string_view name, const state::StoredToken& token) {
   model::TokenInfo info{std::string(name), token.rights, token.created};
-  if (with_1_2_fields) {
-    info.expires = token.secrets.back().end;
-    if (token.secrets.size() > 1) info.overlap_ends = token.secrets[token.secrets.size() - 2].end;
-  } else {
-    info.rights.consume.clear();
-    info.rights.monitor = false;
-    info.rights.sql = false;
-  }
+  info.expires = token.secrets.back().end;
+  if (token.secrets.size() > 1) info.overlap_ends = token.secrets[token.secrets.size() - 2].end;
   return info;
 }
 
-/// The query that returns a page of the tokens after the name in its first argument. A client of release 1.1 sends no
-/// second argument.
+/// The query that returns a page of the tokens after the name in its first argument.
 Result<Bytes> tokens_after(const ReadTxn& txn, const Args& args) {
   std::vector<model::TokenInfo> page;
   std::size_t bytes = 0;
@@ -44,7 +38,7 @@ Result<Bytes> tokens_after(const ReadTxn& txn, const Args& args) {
        txn.table(state::tokens_table).range(std::string(args[0]) + '\0', state::token_names_end)) {
     auto token = state::decode_token(row);
     if (!token) continue;
-    page.push_back(info_of(name, *token, args.size() > 1));
+    page.push_back(info_of(name, *token));
     bytes += name.size() + row.size();
     if (bytes > token_page_bytes) break;
   }
@@ -53,12 +47,10 @@ Result<Bytes> tokens_after(const ReadTxn& txn, const Args& args) {
 
 /// Adds the likely reason to the error of a cluster that lacks the command or the query.
 Error with_token_advice(const Error& error) {
-  if (error != Errc::unknown_command && error != Errc::version_unsupported) return error;
-  return {
-      error.code(),
-      "named tokens work only once every voter has model::tokens, which needs version 1.1 (in Python, tokens=True): " +
-          error.message(),
-      error};
+  if (error != Errc::unknown_command) return error;
+  return {error.code(),
+          "named tokens work only once every voter has model::tokens (in Python, tokens=True): " + error.message(),
+          error};
 }
 
 template <class Database>
@@ -68,26 +60,7 @@ Result<void> change_tokens(Database& database, const std::vector<std::string>& a
 }
 
 template <class Database>
-Result<void> change_tokens_1_2(Database& database, const std::vector<std::string>& args) {
-  const auto changed = database.command_until_known(tokens_command_1_2, args, {}, token_command_timeout);
-  if (changed) return {};
-  if (changed.error() != Errc::unknown_command) return fail(changed.error());
-  return fail(Errc::unknown_command,
-              "expiry, rotation and the rights `consume`, `monitor` and `sql` work only once every voter has "
-              "model::tokens of release 1.2: " +
-                  changed.error().message(),
-              changed.error());
-}
-
-template <class Database>
 Result<void> revoke_on(Database& database, std::string_view name) {
-  // Both commands remove any token, but only that of 1.2 cancels its timers. If some voter lacks it, that of 1.1 is
-  // used.
-  const auto row = database.get(state::tokens_table, name, Consistency::linearizable);
-  if (const auto token = row ? state::decode_token(*row) : std::nullopt; token && token->has_1_2_format()) {
-    auto done = change_tokens_1_2(database, state::revocation_args(name));
-    if (done || done.error() != Errc::unknown_command) return done;
-  }
   auto revoked = change_tokens(database, state::revocation_args(name));
   if (revoked || revoked.error() != Errc::unknown_command) return revoked;
   return fail(
@@ -104,14 +77,13 @@ Result<std::string> create_on(Database& database, std::string_view name, const m
                               std::optional<std::chrono::milliseconds> lifetime = {}) {
   std::string token = client::new_token(name);
   const auto args = state::creation_args(name, detail::sha256(token), rights, lifetime);
-  const bool is_1_2 = lifetime || state::needs_1_2(rights);
-  return (is_1_2 ? change_tokens_1_2(database, args) : change_tokens(database, args)).map([&] { return token; });
+  return change_tokens(database, args).map([&] { return token; });
 }
 
 template <class Database>
 Result<std::string> rotate_on(Database& database, std::string_view name, const model::Rotation& rotation) {
   std::string token = client::new_token(name);
-  return change_tokens_1_2(database, state::rotation_args(name, detail::sha256(token), rotation)).map([&] {
+  return change_tokens(database, state::rotation_args(name, detail::sha256(token), rotation)).map([&] {
     return token;
   });
 }
@@ -120,7 +92,7 @@ template <class Database>
 Result<std::vector<model::TokenInfo>> list_on(Database& database) {
   std::vector<model::TokenInfo> all;
   while (true) {
-    const auto answer = database.query(tokens_command, std::vector<Bytes>{all.empty() ? "" : all.back().name, "1.2"},
+    const auto answer = database.query(tokens_query, std::vector<Bytes>{all.empty() ? "" : all.back().name},
                                        {.consistency = Consistency::linearizable});
     if (!answer) return fail(with_token_advice(answer.error()));
     std::vector<model::TokenInfo> page;
@@ -136,16 +108,13 @@ Result<std::vector<model::TokenInfo>> list_on(Database& database) {
 void detail::TokensDeclaration::add_to(Commands& commands) const {
   static const auto list = std::make_shared<const QueryDeclaration>(QueryDeclaration{tokens_after, {}});
   Declarations::to_change(commands).has_tokens = true;
-  add_query(Declarations::to_change(commands), std::string(tokens_command), list);
+  add_query(Declarations::to_change(commands), std::string(tokens_query), list);
   // A full database must still be able to revoke a token.
-  commands.add_removing(std::string(tokens_command), state::change_tokens);
-  const auto add_version = [&commands](unsigned version, state::Eviction eviction) {
-    commands.add_removing(std::string(tokens_command_1_2), version, [eviction](WriteTxn& txn, const Args& args) {
-      return state::change_tokens_1_2(txn, args, eviction);
-    });
-  };
-  add_version(1, state::Eviction::oldest);
-  add_version(2, state::Eviction::first_to_expire);
+  commands.add_removing(std::string(tokens_command), tokens_command_version, [](WriteTxn& txn, const Args& args) {
+    const state::EntryRules rules = rules_in_force();
+    return rules.has_token_secrets ? state::change_tokens(txn, args, rules)
+                                   : state::earlier::change_first_tokens(txn, args);
+  });
 }
 
 Result<std::string> model::create_token(DB& db, std::string_view name, const Rights& rights) {

@@ -15,10 +15,6 @@ namespace flotilla::member {
 namespace {
 
 constexpr std::size_t entries_max = 1024;
-constexpr std::size_t untold_max = 64;
-/// A member is idle if it has applied nothing for this long.
-constexpr Duration idle_time = std::chrono::seconds(1);
-constexpr Duration eager_pause = std::chrono::milliseconds(10);
 /// A disagreement without a majority is reported only after this time. Usually the digest of another voter arrives
 /// sooner and decides which data is right.
 constexpr Duration contest_patience = std::chrono::seconds(2);
@@ -44,34 +40,6 @@ void Agreement::confirmed(Index index, bool is_binding) {
     known->agreed = std::max(known->agreed, index);
     if (known->differs <= index) known->differs = {};
   }
-}
-
-void Agreement::applied(const DigestAt& newest, std::span<const DigestAt> milestones) {
-  FLOTILLA_ASSERT_ON(loop_);
-  newest_ = newest;
-  newest_at_ = loop_.now();
-  for (const DigestAt& mark : milestones) add(core_.id(), mark);
-  untold_.insert(untold_.end(), milestones.begin(), milestones.end());
-  if (untold_.size() > untold_max) untold_.erase(untold_.begin(), untold_.end() - untold_max);
-}
-
-void Agreement::heard(NodeId member, const DigestAt& mark) {
-  FLOTILLA_ASSERT_ON(loop_);
-  if (member != core_.id() && core_.configuration().contains(member)) add(member, mark);
-}
-
-std::vector<DigestAt> Agreement::tick() {
-  FLOTILLA_ASSERT_ON(loop_);
-  const Duration now = loop_.now();
-  const bool is_idle = now - newest_at_ >= idle_time && now - told_at_ >= idle_time;
-  const bool has_paused = is_eager_ && now - newest_at_ >= eager_pause && told_at_ <= newest_at_;
-  if (newest_.index && (is_idle || has_paused)) {
-    told_at_ = now;
-    add(core_.id(), newest_);
-    untold_.push_back(newest_);
-  }
-  warn();
-  return std::exchange(untold_, {});
 }
 
 void Agreement::add(NodeId member, const DigestAt& mark) {
@@ -115,13 +83,6 @@ void Agreement::judge(Index index, const Digests& digests) {
   if (contested || majority) note(contested_, !contested);
 }
 
-Index Agreement::agreed() const {
-  if (are_votes_binding_) return confirmed_;
-  if (majority_of({{core_.id(), newest_.digest}}) && core_.configuration().is_voter(core_.id())) return newest_.index;
-  const auto own = differences_.find(core_.id());
-  return own == differences_.end() ? Index() : own->second.agreed;
-}
-
 std::optional<Agreement::Difference> Agreement::own_difference() const {
   return differs(core_.id()) ? std::optional(differences_.at(core_.id())) : std::nullopt;
 }
@@ -143,9 +104,7 @@ void Agreement::replaced(const DigestAt& begin) {
   FLOTILLA_ASSERT_ON(loop_);
   // Later digests are those of the new database, because it includes everything that the old one did.
   for (auto at = digests_.begin(); at != digests_.end() && at->first <= begin.index; ++at) at->second.erase(core_.id());
-  std::erase_if(untold_, [&](const DigestAt& mark) { return mark.index <= begin.index; });
   differences_.erase(core_.id());
-  if (newest_.index <= begin.index) newest_ = begin;
 }
 
 std::string Agreement::name_of(NodeId member) const {
@@ -185,7 +144,8 @@ std::string Agreement::contest() const {
       fmt::join(digests, ", "));
 }
 
-void Agreement::warn() {
+void Agreement::tick() {
+  FLOTILLA_ASSERT_ON(loop_);
   const auto found = differences();
   if (found && !warned_) log_line(log_sink_, LogLevel::warning, "{}", found->message());
   warned_ = found.has_value();

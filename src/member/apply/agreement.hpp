@@ -1,11 +1,10 @@
-// Finds members whose data differs from that of a majority (docs/design.md, "Agreement"). It compares digests at milestones,
-// which members of every release send.
+// Finds members whose data differs from that of a majority (docs/design.md, "Agreement"). Confirming shows it the
+// votes that matter.
 #pragma once
 
 #include <map>
 #include <optional>
 #include <set>
-#include <span>
 #include <string>
 #include <vector>
 
@@ -19,26 +18,20 @@ namespace flotilla::member {
 /// Collects the digests that the members have at the same entries, and compares them. Thread: loop.
 class Agreement {
  public:
-  /// `is_eager`: consumers wait for agreed(), so even a short pause of the commands leads to a comparison.
-  Agreement(const Loop& loop, const raft::Core& core, LogSink log_sink, bool is_eager = false)
-      : loop_(loop), core_(core), log_sink_(std::move(log_sink)), is_eager_(is_eager) {}
+  Agreement(const Loop& loop, const raft::Core& core, LogSink log_sink)
+      : loop_(loop), core_(core), log_sink_(std::move(log_sink)) {}
 
-  /// This member has applied the entries up to `newest`. `milestones` are the digests that all members compare.
-  void applied(const DigestAt& newest, std::span<const DigestAt> milestones);
-  /// Records a digest that another member has reported.
-  void heard(NodeId member, const DigestAt& mark);
   /// Records a digest that is known from the votes of a member, which may be this one.
   void voted(NodeId member, const DigestAt& mark);
   /// `text` describes this entry better than its index does.
   void name(Index entry, std::string text) { named_ = {entry, std::move(text)}; }
-  /// Votes have confirmed the digests of this member up to here. If they are binding, milestones confirm nothing.
+  /// Votes have confirmed the digests of this member up to here.
   void confirmed(Index index, bool is_binding);
-  /// Returns what this member should tell the others now: its milestones since the last call, and once per second its
-  /// newest digest while it is idle.
-  std::vector<DigestAt> tick();
+  /// Logs a warning when a difference appears.
+  void tick();
 
   /// Up to this entry, this member is known to have the digests of a majority.
-  Index agreed() const;
+  Index agreed() const { return confirmed_; }
 
   /// Where a member began to differ: after `agreed`, and at `differs` at the latest.
   struct Difference {
@@ -69,13 +62,11 @@ class Agreement {
   std::optional<std::uint64_t> majority_of(const Digests& digests) const;
   std::string contest() const;
   void judge(Index index, const Digests& digests);
-  void warn();
   std::string text_of(const Difference& where) const;
 
   const Loop& loop_;
   const raft::Core& core_;
   const LogSink log_sink_;
-  const bool is_eager_;
   std::map<Index, Digests> digests_;          ///< at the newest entries that any member has named
   std::map<NodeId, Difference> differences_;  ///< from a majority; `differs` is 0 if the member agrees
   std::set<NodeId> fenced_;
@@ -87,11 +78,6 @@ class Agreement {
   std::pair<Index, std::string> named_;
   Index confirmed_;
   bool are_votes_binding_ = false;
-
-  DigestAt newest_;
-  Duration newest_at_{};
-  Duration told_at_{};
-  std::vector<DigestAt> untold_;
 };
 
 }  // namespace flotilla::member

@@ -161,7 +161,6 @@ Result<void> Applier::apply() {
   progress_.applied_index = store_.applied().index;
   progress_.applied_term = store_.applied().term;
   progress_.digest = store_.applied().digest;
-  progress_.milestones = store_.milestones();
   auto rest = batch_.begin();
   for (; rest != batch_.end() && rest->index <= progress_.applied_index; ++rest) {
     progress_.bytes += raft::record_bytes(*rest);
@@ -343,8 +342,6 @@ void Applier::tell() {
     unreported_.applied_index = progress_.applied_index;
     unreported_.applied_term = progress_.applied_term;
     unreported_.digest = progress_.digest;
-    unreported_.milestones.insert(unreported_.milestones.end(), progress_.milestones.begin(),
-                                  progress_.milestones.end());
     unreported_.bytes += progress_.bytes;
     unreported_.ended.insert(unreported_.ended.end(), progress_.ended.begin(), progress_.ended.end());
     std::move(progress_.session_outcomes.begin(), progress_.session_outcomes.end(),

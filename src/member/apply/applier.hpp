@@ -28,7 +28,6 @@ class Applier {
     Index applied_index;
     Term applied_term;
     std::uint64_t digest = 0;                     ///< see state::Applied
-    std::vector<DigestAt> milestones;             ///< see state::Store
     std::uint64_t bytes = 0;                      ///< size of the applied entries in the log
     std::vector<std::uint64_t> ended;             ///< sequences of the completed calls of this process
     std::vector<Result<Bytes>> session_outcomes;  ///< results of this process' session entries
@@ -36,7 +35,6 @@ class Applier {
     /// Keeps the allocated memory for the next batch.
     void clear() {
       bytes = 0;
-      milestones.clear();
       ended.clear();
       session_outcomes.clear();
     }

@@ -17,7 +17,7 @@ Applier::Events with_note_in_log(log::Log& log, Applier::Events events) {
 Applying::Applying(const Context& context, Driver& driver, Calls& calls, Applier::Events events)
     : context_(context),
       driver_(driver),
-      agreement_(context.platform.loop, driver.core(), context.options.log_sink, context.data_dir.journal() != nullptr),
+      agreement_(context.platform.loop, driver.core(), context.options.log_sink),
       confirming_(context, driver, agreement_),
       slow_command_(context.options.log_sink),
       applier_(context.platform.loop, context.platform.apply, context.data_dir.store(), calls, context.options,
@@ -46,7 +46,6 @@ void Applying::end_turn(bool is_waiting) {
 void Applying::applied(const Applier::Report& progress) {
   const DigestAt newest{progress.applied_index, progress.digest};
   driver_.log_writer().applied(progress.applied_term, newest);
-  agreement_.applied(newest, progress.milestones);
   // After an installed snapshot, the store may be ahead of the core, because Snapshots tells the core later.
   driver_.core().applied(std::min(context_.data_dir.store().applied_index(), driver_.core().facts().delivered_index));
 }
@@ -54,7 +53,7 @@ void Applying::applied(const Applier::Report& progress) {
 void Applying::tick() {
   const raft::Core& core = driver_.core();
   state::Store& store = context_.data_dir.store();
-  if (const auto marks = agreement_.tick(); context_.peers.consensus) context_.peers.consensus->tell(marks);
+  agreement_.tick();
   confirming_.tick();
   queue_.tick(store.reads(), core.role() != Role::follower || store.feed().recording());
   slow_command_.tick(context_.platform.loop.now(), store.running());

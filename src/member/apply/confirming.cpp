@@ -71,8 +71,6 @@ void Confirming::end_turn(bool is_waiting) {
 }
 
 void Confirming::tick() {
-  // Members of release 1.2 send no votes, but their digests confirm entries too.
-  if (!tally_.own().voting.all_vote) tally_.confirm(agreement_.agreed());
   count();
   send(true);
   agreement_.confirmed(tally_.own().confirmed, tally_.own().voting.is_binding());
@@ -83,21 +81,25 @@ void Confirming::tick() {
   obstacle_ = std::move(obstacle);
 }
 
-/// Gives Agreement the digests of the very entry at which members part, so that it need not wait for a milestone.
+/// Gives Agreement the digests of all members at this entry, as far as they are known.
+void Confirming::show_votes(Index index) {
+  const auto own = tally_.own().chain.digest_at(index);
+  if (!own) return;
+  agreement_.voted(driver_.core().id(), {index, *own});
+  for (const auto& [id, peer] : tally_.peers()) {
+    const auto digest = peer.shared >= index ? own : peer.votes.digest_at(index);
+    if (digest) agreement_.voted(id, {index, *digest});
+  }
+}
+
+/// Shows the very entry at which members part, and the newest one that they share, which says that a member is healed.
 void Confirming::show_difference() {
-  for (const auto& [id, differing] : tally_.peers()) {
-    if (!differing.differs || differing.standing.is_void) continue;
-    for (const Index index : {differing.differs.previous(), differing.differs}) {
-      const auto own = tally_.own().chain.digest_at(index);
-      if (!own) continue;
-      agreement_.voted(driver_.core().id(), {index, *own});
-      for (const auto& [other, peer] : tally_.peers()) {
-        const auto digest = peer.shared >= index ? own : peer.votes.digest_at(index);
-        if (digest) agreement_.voted(other, {index, *digest});
-      }
-    }
-    if (const raft::Entry* entry = entry_at(differing.differs); entry != nullptr)
-      agreement_.name(differing.differs, name_of(differing.differs));
+  for (const auto& [id, peer] : tally_.peers()) {
+    if (peer.standing.is_void) continue;
+    show_votes(peer.differs ? peer.differs.previous() : peer.shared);
+    if (!peer.differs) continue;
+    show_votes(peer.differs);
+    if (entry_at(peer.differs) != nullptr) agreement_.name(peer.differs, name_of(peer.differs));
   }
 }
 
@@ -207,9 +209,8 @@ std::optional<Error> Confirming::find_obstacle() {
                              dispute.entry.value, missing));
   }
   const std::string why =
-      !is_decidable(parting)
-          ? ". The leader may not decide, because a member without confirm_answers or of release 1.2 may have answered"
-      : unknown.empty() ? ""
+      !is_decidable(parting) ? ". The leader may not decide, because a member without confirm_answers may have answered"
+      : unknown.empty()      ? ""
                         : missing + ", which may have confirmed an answer. Start that voter if its data still exists";
   return Error(
       Errc::diverged,
@@ -244,7 +245,7 @@ std::string Confirming::describe(const state::Decision& decision) const {
 }
 
 void Confirming::report(Status& status) const {
-  status.confirms_answers = context_.options.confirm_answers && tally_.own().voting.all_vote;
+  status.confirms_answers = context_.options.confirm_answers;
   status.confirmed_index = tally_.own().confirmed;
   status.unconfirmed = obstacle_;
   status.abstains = tally_.abstains() || tally_.overruled_at();

@@ -47,6 +47,7 @@ class Confirming {
  private:
   void count();
   void send(bool is_tick);
+  void show_votes(Index index);
   void show_difference();
   std::optional<Error> find_obstacle();
   std::string name_of(Index entry);

@@ -5,7 +5,7 @@
 
 #include <fmt/ranges.h>
 
-#include "base/built_in.hpp"
+#include "base/command_label.hpp"
 #include "base/crc32c.hpp"
 #include "base/log_sink.hpp"
 #include "datadir/plan.hpp"
@@ -194,9 +194,7 @@ Presence ClusterSearch::presence() const {
   const raft::Core& core = driver_.core();
   const MemberInfo* leader = find_leader(core);
   std::string commands;
-  for (const std::string& label : context_.data_dir.store().command_labels()) {
-    if (!is_optional_command(label)) commands.append(label).push_back('\0');
-  }
+  for (const std::string& label : context_.data_dir.store().command_labels()) commands.append(label).push_back('\0');
   return {.id = core.id(),
           .cluster_id = is_restored() ? ClusterId{context_.identity.cluster_id.high, 0} : context_.identity.cluster_id,
           .holds_entries = core.holds_entries() || is_restored(),

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "base/built_in.hpp"
+#include "base/command_label.hpp"
 #include "state/values/digest.hpp"
 
 namespace flotilla::member {
@@ -29,7 +29,7 @@ void Arbiter::tick() {
   FLOTILLA_ASSERT_ON(parts_.loop);
   const Tally& tally = parts_.confirming.tally();
   const auto due_at = std::exchange(due_at_, std::nullopt);
-  if (parts_.driver.core().role() != Role::leader || !tally.own().voting.all_vote) return;
+  if (parts_.driver.core().role() != Role::leader) return;
   const auto& newest = parts_.confirming.decisions().newest();
   std::optional<state::Decision> decision;
   bool can_wait = true;
@@ -166,8 +166,6 @@ services::ChangeAnswer Arbiter::carry_out(const services::Change& change) {
   FLOTILLA_ASSERT_ON(parts_.loop);
   using Verdict = services::ChangeAnswer::Verdict;
   if (!knows_all_decisions()) return {Verdict::later, {}, Error(Errc::overloaded, "the leader is not ready to decide")};
-  if (!parts_.confirming.tally().own().voting.all_vote)
-    return {Verdict::refused, {}, Error(Errc::invalid_argument, "that needs release 1.3 on all voters")};
   const auto decision = change.kind == services::Change::Kind::skip ? skip(change.entry) : keep_data_of(change.id);
   const auto position = decision.and_then([this](const state::Decision& made) { return append(made); });
   if (position) return {Verdict::appended, *position, Error(Errc::overloaded, "it is not yet durable on a majority")};

@@ -61,7 +61,7 @@ bool AutoMigration::drive(Current& current, Duration now, Index applied, const B
   if (now < current.retry_at) return false;
   if (current.attempts >= quiet_attempts) warn(current, "it does not begin");
 
-  const state::StepCall call = state::step_call(step, detail::MigrateOptions::adaptive);
+  const state::StepCall call = state::step_call(step, model::MigrateOptions::adaptive);
   const std::vector<std::string_view> args(call.args.begin(), call.args.end());
   const Result<Index> begun = store_.complete_step(call.command, args).value_or(call).and_then(begin);
   // In a rolling upgrade, it is normal that the voters refuse.

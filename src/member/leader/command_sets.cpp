@@ -1,23 +1,27 @@
 #include "member/leader/command_sets.hpp"
 
 #include <algorithm>
+#include <list>
 #include <set>
 
 #include <fmt/format.h>
 
-#include "base/built_in.hpp"
 #include "base/command_label.hpp"
+#include "state/earlier/sessions.hpp"
 #include "state/migration/steps.hpp"
-#include "state/txn/database.hpp"
 
 namespace flotilla::member {
 namespace {
 
 using Labels = std::vector<std::string>;
 
-const Labels* commands_of(NodeId id, const state::Nodes& nodes) {
-  const auto at = nodes.commands.find(id);
-  return at == nodes.commands.end() ? nullptr : &at->second;
+/// `own` are the commands of this member.
+std::optional<Labels> commands_of(NodeId id, const state::Nodes& nodes, const Labels& own) {
+  const auto commands = nodes.commands.find(id);
+  if (commands == nodes.commands.end()) return std::nullopt;
+  const auto shapes = nodes.shapes.find(id);
+  return state::earlier::commands_after_upgrade(commands->second,
+                                                shapes == nodes.shapes.end() ? state::Shapes() : shapes->second, own);
 }
 
 bool has(const Labels& commands, std::string_view label) {
@@ -65,8 +69,19 @@ void CommandSets::inherit(const std::vector<raft::Entry>& sessions) {
 }
 
 const Labels* CommandSets::recorded_commands(NodeId id) const {
-  const auto inherited = inherited_.find(id);
-  return inherited == inherited_.end() ? commands_of(id, *nodes_) : &inherited->second.commands;
+  const auto at = recorded_.find(id);
+  return at == recorded_.end() ? nullptr : &at->second;
+}
+
+void CommandSets::collect_commands() {
+  recorded_.clear();
+  for (const NodeId id : configuration_.ids()) {
+    if (const auto at = inherited_.find(id); at != inherited_.end()) {
+      recorded_[id] = state::earlier::commands_after_upgrade(at->second.commands, at->second.shapes, own_);
+    } else if (auto commands = commands_of(id, *nodes_, own_)) {
+      recorded_[id] = std::move(*commands);
+    }
+  }
 }
 
 void CommandSets::registers(const state::SessionPayload& session) {
@@ -75,14 +90,13 @@ void CommandSets::registers(const state::SessionPayload& session) {
 }
 
 void CommandSets::compare() {
+  collect_commands();
   std::vector<const Labels*> lists;
   std::vector<const state::Shapes*> shapes{&own_shapes_};
   std::map<std::uint64_t, const state::Shapes*> learners;
-  bool have_all_recorded = true;
   for (const NodeId id : configuration_.ids()) {
     const Labels* const recorded = recorded_commands(id);
     const auto registering = registering_.find(id);
-    have_all_recorded = have_all_recorded && (recorded != nullptr || registering != registering_.end());
     if (!configuration_.is_voter(id)) {
       if (nodes_->shapes.contains(id) && nodes_->runs.contains(id))
         learners[nodes_->runs.at(id).session] = &nodes_->shapes.at(id);
@@ -107,7 +121,7 @@ void CommandSets::compare() {
   collect_shapes(shapes);
   const auto is_own = [this](const auto& member) { return member.second == own_shapes_; };
   awaits_own_session_ = std::ranges::none_of(nodes_->shapes, is_own) && state::ProgramNotes::in(own_shapes_);
-  rollout_ = ProgramRollout(shapes, learners, have_all_recorded);
+  rollout_ = ProgramRollout(shapes, learners);
   const std::vector<std::string> reported = std::exchange(without_version_, {});
   partial_.clear();
   std::set<std::string_view> names;
@@ -127,7 +141,6 @@ void CommandSets::compare() {
 }
 
 void CommandSets::refused(std::string_view command) {
-  if (is_optional_command(command)) return;  // the caller's error is enough
   if (const auto at = partial_.find(command); at != partial_.end())
     without_version_.push_back(std::move(partial_.extract(at).value()));
 }
@@ -175,12 +188,6 @@ std::optional<Error> CommandSets::refuse_timer(const state::CommandPayload& time
 std::optional<Error> CommandSets::refuse_step(std::string_view payload) const {
   const auto call = state::decode_command(payload);
   const auto program = call ? state::program_of_step(call->args) : std::nullopt;
-  if (program && rollout_.are_all_at_least_1_2() && state::lacks_details(call->args))
-    return Error(Errc::unknown_command,
-                 "this member had not yet heard that all others are upgraded. Call migrate again");
-  if (program && call->name == schema_command_1_2 && !common_.contains(call->name) && common_.contains(schema_command))
-    return Error(Errc::unknown_command,
-                 "this step needs release 1.2 on all voters. Upgrade them, and call migrate again");
   if (!program || (common_.contains(call->name) && declarations_.size() == 1 && declarations_.contains(*program)))
     return std::nullopt;
   return Error(Errc::unknown_command,
@@ -216,25 +223,18 @@ Result<unsigned> CommandSets::version(std::string_view command) const {
 }
 
 std::optional<std::string> lacks_commands(NodeId id, const raft::Configuration& configuration,
-                                          const state::Store& store) {
-  const auto catalog = store.database()->catalog();
-  std::vector<std::string_view> unused;
-  for (const BuiltIn& one : built_ins) {
-    if (one.is_optional() && (one.table.empty() || !catalog->contains(one.table))) unused.push_back(one.label);
-  }
-  return lacks_commands(id, configuration, *store.nodes(), unused);
-}
-
-std::optional<std::string> lacks_commands(NodeId id, const raft::Configuration& configuration,
-                                          const state::Nodes& nodes, const std::vector<std::string_view>& unused) {
-  const Labels* commands = commands_of(id, nodes);
-  if (commands == nullptr) return fmt::format("member {:016x} has not recorded its commands yet", id.value);
+                                          const state::Nodes& nodes) {
+  const auto recorded = nodes.commands.find(id);
+  if (recorded == nodes.commands.end())
+    return fmt::format("member {:016x} has not recorded its commands yet", id.value);
+  const Labels* const commands = &recorded->second;
   std::set<std::string, std::less<>> wanted;
   std::set<std::string, std::less<>> found;
+  std::list<Labels> of_voters;
   std::vector<const Labels*> lists;
   for (const NodeId voter : configuration.ids()) {
-    const Labels* const recorded = configuration.is_voter(voter) ? commands_of(voter, nodes) : nullptr;
-    if (recorded != nullptr) lists.push_back(recorded);
+    if (auto labels = configuration.is_voter(voter) ? commands_of(voter, nodes, *commands) : std::nullopt)
+      lists.push_back(&of_voters.emplace_back(std::move(*labels)));
   }
   for (const std::string& label : common_to(lists)) {
     const std::string_view name = parse_label(label).name;
@@ -242,7 +242,7 @@ std::optional<std::string> lacks_commands(NodeId id, const raft::Configuration& 
     if (has(*commands, label)) found.emplace(name);
   }
   for (const std::string& name : wanted) {
-    if (found.contains(name) || std::ranges::count(unused, name) > 0) continue;
+    if (found.contains(name)) continue;
     return fmt::format("all voters have the command '{}', but member {:016x} lacks it or has only other versions", name,
                        id.value);
   }

@@ -3,7 +3,7 @@
 //
 // Members record their commands when they register their client session. Every member does this before it
 // becomes a voter, except those that bootstrap the cluster together. They need no check until then, because they all
-// have the same commands and versions (formation.cpp), apart from the optional ones of base/built_in.hpp.
+// have the same commands and versions (formation.cpp).
 #pragma once
 
 #include <functional>
@@ -63,12 +63,14 @@ class CommandSets {
 
  private:
   const std::vector<std::string>* recorded_commands(NodeId id) const;
+  void collect_commands();
   void compare();
   void collect_shapes(const std::vector<const state::Shapes*>& voters);
   raft::Configuration configuration_;
   std::shared_ptr<const state::Nodes> nodes_;
   std::map<NodeId, state::SessionPayload> inherited_;    ///< not applied yet
   std::map<NodeId, state::SessionPayload> registering_;  ///< not applied yet
+  std::map<NodeId, std::vector<std::string>> recorded_;  ///< the commands of each member, by nodes_ and inherited_
   const std::vector<std::string> own_;
   const state::Shapes own_shapes_;
   std::map<std::string, unsigned, std::less<>> common_;  ///< the newest version of each command that all voters have
@@ -86,9 +88,6 @@ class CommandSets {
 /// Returns why this member may not become a voter, or nullopt. It must have recorded its commands, and must have every
 /// command that all voters have, in a version that all voters have.
 std::optional<std::string> lacks_commands(NodeId id, const raft::Configuration& configuration,
-                                          const state::Nodes& nodes, const std::vector<std::string_view>& unused = {});
-/// The same, but it needs an optional command (base/built_in.hpp) only once the database has the table of that command.
-std::optional<std::string> lacks_commands(NodeId id, const raft::Configuration& configuration,
-                                          const state::Store& store);
+                                          const state::Nodes& nodes);
 
 }  // namespace flotilla::member

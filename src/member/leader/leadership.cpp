@@ -14,7 +14,6 @@ void Leadership::update_command_sets() {
   const raft::Core& core = parts_.driver.core();
   if (core.role() == Role::leader && std::exchange(term_, core.term()) != core.term()) {
     command_sets_.inherit(core.unapplied(raft::EntryType::session));
-    token_calls_.begin_term(core.unapplied(raft::EntryType::command));
     retired_.clear();
   }
   command_sets_.update(core.configuration(), parts_.store.nodes());
@@ -29,7 +28,7 @@ std::uint64_t Leadership::begin_appending() {
 /// A voter that cannot maintain an index could apply no command while that index is in use.
 Result<void> Leadership::retire_indexes() {
   const state::TableParts& wanted = command_sets_.rollout().unmaintained();
-  if (wanted == retired_ || !command_sets_.version(schema_command_1_2)) return {};
+  if (wanted == retired_ || !command_sets_.version(schema_command)) return {};
   for (const auto& [table, index] : wanted) {
     const state::StepCall call = state::retire_call(table, index);
     const std::vector<std::string_view> args(call.args.begin(), call.args.end());
@@ -56,7 +55,7 @@ void Leadership::advance_migration() {
   migration_.advance({parts_.loop.now(), core.term(), core.facts().term_start, command_sets_.awaits_sessions()}, begin);
 }
 
-Result<std::uint16_t> Leadership::admit(raft::EntryType type, SharedBytes& entry) {
+Result<std::uint16_t> Leadership::admit(raft::EntryType type, const SharedBytes& entry) {
   if (type == raft::EntryType::session) {
     const auto session = state::decode_session(entry.view());
     if (!session) return fail(Errc::invalid_argument, "the session is malformed");
@@ -77,8 +76,6 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, SharedBytes& entry
     if (migration_.delays_calls(parts_.loop.now()) && !parts_.space.refusal())
       return fail(Errc::proposal_dropped, "the command waits for a migration step");
   }
-  if (auto known = token_calls_.admit(entry, parts_.driver.core().last_index().next()); !known)
-    return fail(known.error());
   const std::string_view payload = entry.view();
   const std::string_view name = state::command_name(payload);
   if (auto unclear = command_sets_.rollout().refuse(name, payload)) return fail(std::move(*unclear));
@@ -95,7 +92,6 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, SharedBytes& entry
       return fail(Errc::proposal_dropped, "the command waits for another leader, whose map may have room for it");
     return fail(std::move(*full));
   }
-  if (command_sets_.rollout().wants_strict(name, payload, parts_.store)) entry = state::as_strict(payload);
   return static_cast<std::uint16_t>(*version - 1);
 }
 
@@ -220,7 +216,7 @@ std::string Leadership::lacks(NodeId member) const {
   const raft::Configuration& members = parts_.driver.core().configuration();
   if (members.is_voter(member)) return {};
   const auto nodes = parts_.store.nodes();
-  return nodes->commands.contains(member) ? lacks_commands(member, members, parts_.store).value_or("") : "";
+  return nodes->commands.contains(member) ? lacks_commands(member, members, *nodes).value_or("") : "";
 }
 
 /// Appends an empty entry, which removes expired request ids. A database that is full of them refuses commands.

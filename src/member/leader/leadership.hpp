@@ -21,7 +21,6 @@
 #include "member/leader/membership.hpp"
 #include "member/leader/silent_voters.hpp"
 #include "member/leader/timekeeper.hpp"
-#include "member/leader/token_calls.hpp"
 #include "member/storage/space.hpp"
 #include "services/forwarding.hpp"
 #include "state/store.hpp"
@@ -52,9 +51,8 @@ class Leadership {
 
   /// Prepares admit() for calls of this process, and returns the log time for their entries.
   std::uint64_t begin_appending();
-  /// Returns the revision with which the leader may append this entry (raft::Entry), or why it must not. It may make the call
-  /// a strict one.
-  Result<std::uint16_t> admit(raft::EntryType type, SharedBytes& entry);
+  /// Returns the revision with which the leader may append this entry (raft::Entry), or why it must not.
+  Result<std::uint16_t> admit(raft::EntryType type, const SharedBytes& entry);
   /// Appends calls that another member forwarded. Returns those that were refused.
   std::vector<services::Refusal> append(std::vector<services::ForwardedCall> calls);
   /// Appends the command of a timer. Returns why it cannot be appended now.
@@ -91,7 +89,6 @@ class Leadership {
   NodeId successor_;  ///< the voter that transfer_to_next() has last considered
   const Address& advertised_;
   CommandSets command_sets_;
-  TokenCalls token_calls_{parts_.store, command_sets_};
   Term term_;                  ///< the last one in which this member has used command_sets_ as the leader
   state::TableParts retired_;  ///< the indexes that it has taken out of use in that term
   AutoMigration migration_{parts_.store, options_.log_sink};

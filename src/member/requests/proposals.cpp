@@ -78,13 +78,12 @@ void Proposals::propose(raft::Core& core, std::uint64_t time, const Admit& admit
   for (; at < sending_.size(); ++at) {
     Call* const call = find(sending_[at]);
     if (call == nullptr) continue;
-    SharedBytes payload = call->payload;  // the next leader may need it as it is
-    const auto revision = admit(call->type, payload);
+    const auto revision = admit(call->type, call->payload);
     if (!revision) {
       refused(call->sequence, revision.error());
       continue;
     }
-    if (const auto position = core.propose(call->type, std::move(payload), time, *revision)) {
+    if (const auto position = core.propose(call->type, call->payload, time, *revision)) {
       ++call->attempt;
       ++call->unsettled_copies;
     } else if (position.error() == Errc::overloaded && call->unsettled_copies == 0 && call->sequence != 0) {

@@ -40,7 +40,7 @@ class Proposals {
   /// Marks all calls to be sent again, because the leader, its term or the link to it has changed.
   void dispatch_again();
   /// Returns the revision with which a leader may append this entry (raft::Entry), or why it must not.
-  using Admit = std::function<Result<std::uint16_t>(raft::EntryType type, SharedBytes& payload)>;
+  using Admit = std::function<Result<std::uint16_t>(raft::EntryType type, const SharedBytes& payload)>;
   /// On the leader: appends the undispatched calls to the log.
   void propose(raft::Core& core, std::uint64_t time, const Admit& admit);
   /// On another member: sends the undispatched calls to the leader.

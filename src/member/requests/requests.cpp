@@ -70,9 +70,9 @@ void Requests::advance() {
   advance_changes();
   if (proposals_.has_undispatched()) {
     if (core.role() == Role::leader) {
-      proposals_.propose(core, parts_.leadership.begin_appending(), [this](raft::EntryType type, SharedBytes& payload) {
-        return parts_.leadership.admit(type, payload);
-      });
+      proposals_.propose(
+          core, parts_.leadership.begin_appending(),
+          [this](raft::EntryType type, const SharedBytes& payload) { return parts_.leadership.admit(type, payload); });
     } else if (context_.peers.forwarding) {
       proposals_.forward(*context_.peers.forwarding, now());
     }

@@ -78,7 +78,7 @@ class GapFilling {
   services::Records* service_ = nullptr;
   std::atomic<bool> has_stopped_ = false;
   bool was_fenced_ = false;
-  /// How many more rounds may ask for lineages. They are limited because members of release 1.1 never answer.
+  /// How many more rounds may ask for lineages. They are limited because a member may never answer.
   unsigned lineage_rounds_ = 3;
   Duration next_scan_at_{};
   std::map<Index, Retry> retries_;                              ///< by the position before each gap

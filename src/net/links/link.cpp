@@ -398,10 +398,7 @@ class LinkServer::Impl final : public ChannelOwner {
 
   void on_broken(Channel& channel, const Error& error) override {
     if (error != Errc::version_unsupported || !greeting_.contains(channel.id())) return ended(channel.id(), error);
-    refuse(channel, Error(Errc::version_unsupported,
-                          fmt::format("the two programs have no protocol version in common (the refusing one speaks {} "
-                                      "to {}). Run compatible releases; see docs/compatibility.md",
-                                      protocol_version_min, protocol_version_max)));
+    refuse(channel, error);
   }
 
   void on_unfinished(Channel&) override {

@@ -110,6 +110,9 @@ HelloReader::State HelloReader::parse() {
   const auto most = get_fixed<std::uint16_t>(block_.data() + 6);
   Decoder in(body);
   const std::uint8_t kind = in.u8();
+  if (most < protocol_version_min)
+    return malformed(Errc::version_unsupported,
+                     fmt::format("one of the two members runs an earlier release. {}", earlier_major_advice));
   if (kind == kind_refusal) {  // the same in all versions, so that every member understands the reason
     const Errc code = to_errc(in.u16());
     const std::string_view reason = in.bytes();
@@ -117,10 +120,11 @@ HelloReader::State HelloReader::parse() {
                    ErrorHead{code, decode_trailing_causes(in)}.with(reason));
     return in.ok() ? State::refusal : malformed(Errc::damaged, "the refusal of the other side is incomplete");
   }
-  if (least > protocol_version_max || most < protocol_version_min || least > most) {
-    return malformed(Errc::version_unsupported,
-                     fmt::format("the other side speaks protocol versions {} to {}, and this member speaks {} to {}",
-                                 least, most, protocol_version_min, protocol_version_max));
+  if (least > protocol_version_max || least > most) {
+    return malformed(
+        Errc::version_unsupported,
+        fmt::format("one side speaks protocol versions {} to {}, and the other one {} to {}. See docs/compatibility.md",
+                    least, most, protocol_version_min, protocol_version_max));
   }
   hello_.version = most;
   hello_.cluster_id.high = in.u64();

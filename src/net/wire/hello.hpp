@@ -11,12 +11,15 @@
 
 namespace flotilla::net {
 
-inline constexpr std::uint16_t protocol_version_min = 7;
-inline constexpr std::uint16_t protocol_version_max = 10;
-/// From this version on, errors travel with their causes.
-inline constexpr std::uint16_t causes_version = 9;
+inline constexpr std::uint16_t protocol_version_min = 11;
+inline constexpr std::uint16_t protocol_version_max = 11;
 inline constexpr std::size_t hello_header_bytes = 4 + 2 + 2 + 4 + 4;
 inline constexpr std::size_t hello_body_bytes_max = 2048;
+
+/// Says why a program cannot work with one that speaks an earlier protocol.
+inline constexpr std::string_view earlier_major_advice =
+    "Flotilla 2 does not work with members or clients of 1.x. Stop all members, start them with the new release, and "
+    "compile each Client with it. See docs/upgrading.md";
 
 /// What a member says about itself. Nothing proves it.
 struct Hello {

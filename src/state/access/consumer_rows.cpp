@@ -15,11 +15,10 @@ namespace {
 constexpr std::size_t consumers_max = 1000;
 constexpr std::size_t interest_bytes_max = 64U << 10;
 
-/// Records where a consumer was created. It is a separate row, because release 1.1 must still be able to decode the
-/// consumer's own row. No token can write to this table, so none can forge it.
+/// Records where a consumer was created. No token can write to this table, so none can forge it.
 struct ConsumerCreation {
   std::uint64_t index = 0;
-  /// If this differs from the consumer's, the command of 1.1 has replaced the consumer, and this row is stale.
+  /// If this differs from the consumer's, an entry without EntryRules::records_consumer_start has replaced the consumer, and this row is stale.
   model::Interest interest;
 };
 
@@ -34,7 +33,7 @@ std::size_t count_consumers(WriteTxn& txn) {
   return count;
 }
 
-Result<Bytes> create_consumer(WriteTxn& txn, std::string_view name, std::string_view interest, bool is_1_2) {
+Result<Bytes> create_consumer(WriteTxn& txn, std::string_view name, std::string_view interest, bool records_start) {
   StoredConsumer consumer{{}, txn.index().value, txn.time()};
   if (interest.size() > interest_bytes_max || !decode_value(interest, consumer.interest))
     return fail(Errc::invalid_argument, "the tables and topics of a consumer have at most 64 KiB");
@@ -50,35 +49,11 @@ Result<Bytes> create_consumer(WriteTxn& txn, std::string_view name, std::string_
         Errc::invalid_argument,
         fmt::format("the consumer {} exists with other tables or topics. Remove it, or choose another name", name));
   }
-  if ((is_1_2 ? count_consumers(txn) : table.size()) >= consumers_max)
+  if ((records_start ? count_consumers(txn) : table.size()) >= consumers_max)
     return fail(Errc::invalid_argument, fmt::format("there are already {} consumers", consumers_max));
   table.put(name, encode_value(consumer));
-  if (is_1_2) table.put(creation_key(name), encode_value(ConsumerCreation{consumer.position, consumer.interest}));
-  return Bytes();
-}
-
-Result<Bytes> change_consumer(WriteTxn& txn, const Args& args, bool is_1_2) {
-  if (args.size() != 3) return fail(Errc::invalid_argument, "use `flotilla consumer`, or flotilla/model/consumers.hpp");
-  const std::string_view name = args[1];
-  if (!is_token_name(name)) {
-    return fail(Errc::invalid_argument,
-                fmt::format("the name of a consumer has 1 to 64 letters, digits or characters of `-_.@`, unlike {}",
-                            in_quotes(name)));
-  }
-  if (args[0] == "create") return create_consumer(txn, name, args[2], is_1_2);
-  auto table = txn.table(consumers_table);
-  auto consumer = consumer_in(table.get(name), name);
-  if (!consumer) return fail(consumer.error());
-  if (args[0] == "remove") {
-    table.remove(name);
-    if (is_1_2) table.remove(creation_key(name));
-    return Bytes();
-  }
-  std::uint64_t position = 0;
-  if (args[0] != "acknowledge" || !decode_value(args[2], position) || position >= txn.index().value)
-    return fail(Errc::invalid_argument, "no read has returned this position, so it was not acknowledged");
-  if (position > consumer->position)
-    table.put(name, encode_value(StoredConsumer{consumer->interest, position, txn.time()}));
+  if (records_start)
+    table.put(creation_key(name), encode_value(ConsumerCreation{consumer.position, consumer.interest}));
   return Bytes();
 }
 
@@ -118,12 +93,29 @@ std::vector<std::string> acknowledgement_args(std::string_view name, Index posit
   return {"acknowledge", std::string(name), encode_value(position.value)};
 }
 
-Result<Bytes> change_consumers(WriteTxn& txn, const Args& args) {
-  return change_consumer(txn, args, false);
-}
-
-Result<Bytes> change_consumers_1_2(WriteTxn& txn, const Args& args) {
-  return change_consumer(txn, args, true);
+Result<Bytes> change_consumers(WriteTxn& txn, const Args& args, const EntryRules& rules) {
+  if (args.size() != 3) return fail(Errc::invalid_argument, "use `flotilla consumer`, or flotilla/model/consumers.hpp");
+  const std::string_view name = args[1];
+  if (!is_token_name(name)) {
+    return fail(Errc::invalid_argument,
+                fmt::format("the name of a consumer has 1 to 64 letters, digits or characters of `-_.@`, unlike {}",
+                            in_quotes(name)));
+  }
+  if (args[0] == "create") return create_consumer(txn, name, args[2], rules.records_consumer_start);
+  auto table = txn.table(consumers_table);
+  auto consumer = consumer_in(table.get(name), name);
+  if (!consumer) return fail(consumer.error());
+  if (args[0] == "remove") {
+    table.remove(name);
+    if (rules.records_consumer_start) table.remove(creation_key(name));
+    return Bytes();
+  }
+  std::uint64_t position = 0;
+  if (args[0] != "acknowledge" || !decode_value(args[2], position) || position >= txn.index().value)
+    return fail(Errc::invalid_argument, "no read has returned this position, so it was not acknowledged");
+  if (position > consumer->position)
+    table.put(name, encode_value(StoredConsumer{consumer->interest, position, txn.time()}));
+  return Bytes();
 }
 
 }  // namespace flotilla::state

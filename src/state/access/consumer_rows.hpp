@@ -7,13 +7,14 @@
 #include <string_view>
 #include <vector>
 
-#include "base/built_in.hpp"
+#include "base/command_label.hpp"
 #include "flotilla/command.hpp"
 #include "flotilla/model/consumers.hpp"
+#include "state/values/entry_rules.hpp"
 
 namespace flotilla::state {
 
-inline constexpr std::string_view consumers_table = built_in(consumers_command).table;
+inline constexpr std::string_view consumers_table = "flotilla:consumers";
 
 struct StoredConsumer {
   model::Interest interest;
@@ -24,15 +25,13 @@ std::optional<StoredConsumer> decode_consumer(std::string_view row);
 /// Decodes the row of the consumer `name`. Fails with not_found if the row is missing or is not a consumer.
 Result<StoredConsumer> consumer_in(std::optional<std::string_view> row, std::string_view name);
 
-/// Returns the index of the entry that created the consumer, or nullopt if the command of release 1.1 created it.
+/// Returns the index of the entry that created the consumer, or nullopt if that has not recorded it.
 std::optional<Index> creation_index_of(const ReadTxn& txn, std::string_view name, const StoredConsumer& consumer);
 
 std::vector<std::string> consumer_creation_args(std::string_view name, model::Interest interest);
 std::vector<std::string> consumer_removal_args(std::string_view name);
 std::vector<std::string> acknowledgement_args(std::string_view name, Index position);
-/// The command of release 1.1.
-Result<Bytes> change_consumers(WriteTxn& txn, const Args& args);
-/// The command of release 1.2. It takes the same arguments, and also maintains the rows for creation_index_of().
-Result<Bytes> change_consumers_1_2(WriteTxn& txn, const Args& args);
+/// The command. It also maintains the rows for creation_index_of().
+Result<Bytes> change_consumers(WriteTxn& txn, const Args& args, const EntryRules& rules);
 
 }  // namespace flotilla::state

@@ -17,14 +17,12 @@ bool fits_pattern(std::string_view name, std::string_view pattern) {
   return pattern.ends_with('*') ? name.starts_with(pattern.substr(0, pattern.size() - 1)) : name == pattern;
 }
 
-/// A name that a built-in command reserves is granted only by a pattern that begins with that command's label. So `*`
-/// does not grant "redis:users", but `redis*` does.
+/// The commands and tables of the Redis server, which hold its users, are granted only by a pattern that begins with `redis`.
+/// So `*` does not grant "redis:users", but `redis*` does. Log entries depend on this, so it must never come to include a
+/// name that an application could use before.
 bool is_granted(const std::vector<std::string>& patterns, std::string_view name) {
   const auto matches = [name](std::string_view pattern) { return fits_pattern(name, pattern); };
-  std::string_view owner;
-  for (const BuiltIn& one : built_ins) {
-    if (!name.empty() && std::ranges::any_of(one.reserved, matches)) owner = one.label;
-  }
+  const std::string_view owner = matches("redis") || matches("redis_*") || matches("redis:*") ? "redis" : "";
   return std::ranges::any_of(patterns,
                              [&](std::string_view pattern) { return pattern.starts_with(owner) && matches(pattern); });
 }

@@ -5,13 +5,13 @@
 #include <cstddef>
 #include <string_view>
 
-#include "base/built_in.hpp"
+#include "base/command_label.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "state/values/stored_schema.hpp"
 
 namespace flotilla::state {
 
-inline constexpr std::string_view tokens_table = built_in(tokens_command).table;
+inline constexpr std::string_view tokens_table = "flotilla:tokens";
 
 /// Fails with invalid_argument, naming the missing permission, unless `rights` allow `wanted`. `token` is the name for
 /// that message. Unless `schema` is nullptr, reading an index needs the permission for the table that owns it.
@@ -21,7 +21,7 @@ Result<void> permit(std::string_view token, const model::Rights& rights, model::
 inline constexpr std::size_t token_name_bytes_max = 64;
 bool is_token_name(std::string_view name);
 
-/// Whether the token is granted this consumer in the way of release 1.1, by the permission `write` for "consumer:NAME".
+/// Whether the token is granted this consumer by the permission `write` for "consumer:NAME".
 /// Such a token also needs permission to read everything that the consumer delivers.
 bool has_legacy_consumer_grant(const model::Rights& rights, std::string_view name);
 

@@ -72,7 +72,7 @@ void plan_sweep(WriteTxn& txn, std::optional<LogTime> due) {
   if (const auto planned = planned_sweep(txn)) txn.cancel(planned->timer);
   WriteTable tokens = txn.table(tokens_table);
   if (due) {
-    tokens.put(sweep_key, encode_value(PlannedSweep{txn.schedule(*due, tokens_command_1_2, {"sweep"}), *due}));
+    tokens.put(sweep_key, encode_value(PlannedSweep{txn.schedule(*due, tokens_command, {"sweep"}), *due}));
   } else {
     tokens.remove(sweep_key);
   }
@@ -164,10 +164,10 @@ std::vector<std::string> sign_out_args(const CallerParts& whom, std::optional<st
 
 bool is_sign_in_call(std::string_view payload) {
   const auto call = decode_command(payload);
-  return call && call->name == tokens_command_1_2 && !call->args.empty() && call->args[0] == "sign_in";
+  return call && call->name == tokens_command && !call->args.empty() && call->args[0] == "sign_in";
 }
 
-Result<Bytes> add_sign_in(WriteTxn& txn, const Args& args, Eviction eviction) {
+Result<Bytes> add_sign_in(WriteTxn& txn, const Args& args, const EntryRules& rules) {
   const std::string_view user = args[2];
   const std::string_view hash = args[3];
   std::chrono::milliseconds lifetime{};
@@ -186,7 +186,7 @@ Result<Bytes> add_sign_in(WriteTxn& txn, const Args& args, Eviction eviction) {
     // A sign-in that is no longer valid goes first.
     const auto evicted = std::ranges::min_element(others, {}, [&](const KeyedSignIn& one) {
       return std::pair(one.row.is_valid_at(txn.time(), *issuer),
-                       eviction == Eviction::oldest ? one.row.issued : one.row.end);
+                       rules.evicts_first_to_expire ? one.row.end : one.row.issued);
     });
     remove_sign_in(tokens, evicted->key, evicted->row.end);
   }
@@ -218,7 +218,7 @@ Result<Bytes> sign_out(WriteTxn& txn, const Args& args) {
   if (args.size() == 3) {
     remove_sign_ins(tokens, args[1], args[2]);
   } else {
-    // A new generation ends all sign-ins of the issuer at once. Only the row format of 1.2 can store it.
+    // A new generation ends all sign-ins of the issuer at once. The first row format cannot store it.
     issuer->form = StoredToken().form;
     ++issuer->generation;
     tokens.put(args[1], encode_value(*issuer));

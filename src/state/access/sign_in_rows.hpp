@@ -44,7 +44,7 @@ Result<StoredToken> issuer_of(const CallerName& caller, const TokenLookup& row_o
 Error unknown_sign_in();
 Error expired_sign_in();
 
-/// These two build arguments for change_tokens_1_2(). With `rights`, the command first declares the issuer.
+/// These two build arguments for change_tokens(). With `rights`, the command first declares the issuer.
 std::vector<std::string> sign_in_args(std::string_view issuer, std::string_view user, std::string_view hash,
                                       std::chrono::milliseconds lifetime,
                                       const std::optional<model::Rights>& rights = {});
@@ -53,8 +53,8 @@ std::vector<std::string> sign_out_args(const CallerParts& whom, std::optional<st
 /// revoked. It must not accept sign-ins, which would use up the space that is reserved for removals.
 bool is_sign_in_call(std::string_view payload);
 
-/// These three are actions of change_tokens_1_2(). add_sign_in() returns the time at which the sign-in expires.
-Result<Bytes> add_sign_in(WriteTxn& txn, const Args& args, Eviction eviction);
+/// These three are actions of change_tokens(). add_sign_in() returns the time at which the sign-in expires.
+Result<Bytes> add_sign_in(WriteTxn& txn, const Args& args, const EntryRules& rules);
 Result<Bytes> sign_out(WriteTxn& txn, const Args& args);
 void sweep_sign_ins(WriteTxn& txn);
 

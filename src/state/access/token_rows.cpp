@@ -21,32 +21,8 @@ constexpr std::chrono::days token_lifetime_max{36'525};
 constexpr std::string_view expired_secrets_key = "~expired";
 constexpr std::size_t expired_secrets_max = 100;
 
-/// The permissions and the row as release 1.1 stores them. Its command decodes into these structures, so that it still
-/// refuses what that release refused.
-struct LegacyRights {
-  std::vector<std::string> commands, queries, read, write;
-  bool administer = false;
-
-  model::Rights take() {
-    return {std::move(commands), std::move(queries), std::move(read), std::move(write), administer};
-  }
-};
-struct LegacyToken {
-  Bytes hash;
-  LegacyRights rights;
-  LogTime created;
-};
-
-Error unreadable_token() {
-  return {Errc::invalid_argument, "this member does not understand the token; update it"};
-}
-
 Error missing_token(std::string_view name) {
   return {Errc::not_found, fmt::format("there is no token named {}", in_quotes(name))};
-}
-
-Error token_usage() {
-  return {Errc::invalid_argument, "use `flotilla token`, or flotilla/model/tokens.hpp"};
 }
 
 Result<void> check_patterns(const model::Rights& rights) {
@@ -61,32 +37,6 @@ Result<void> check_patterns(const model::Rights& rights) {
   return {};
 }
 
-Result<void> check_creation(std::string_view name, std::string_view hash, std::string_view rights) {
-  if (!is_token_name(name)) {
-    return fail(Errc::invalid_argument,
-                fmt::format("the name of a token has 1 to {} letters, digits or characters of `-_.@`, unlike {}",
-                            token_name_bytes_max, in_quotes(name)));
-  }
-  if (rights.size() > rights_bytes_max)
-    return fail(Errc::invalid_argument, "the rights of a token have at most 64 KiB");
-  return hash.size() == token_hash_bytes ? Result<void>() : fail(unreadable_token());
-}
-
-Result<Bytes> insert_token(WriteTxn& txn, std::string_view name, const model::Rights& rights, std::string_view row) {
-  if (auto valid = check_patterns(rights); !valid) return fail(valid.error());
-  if (txn.table(tokens_table).insert(name, row)) return Bytes();
-  return fail(Errc::invalid_argument,
-              fmt::format("there is already a token named {}. Revoke it, or choose another name", name));
-}
-
-Result<Bytes> create_token_1_1(WriteTxn& txn, const Args& args) {
-  if (auto valid = check_creation(args[1], args[2], args[3]); !valid) return fail(valid.error());
-  LegacyToken token{Bytes(args[2]), {}, txn.time()};
-  if (!decode_value(args[3], token.rights)) return fail(unreadable_token());
-  const Bytes row = encode_value(token);
-  return insert_token(txn, args[1], token.rights.take(), row);
-}
-
 void cancel_expiry(WriteTxn& txn, const TokenSecret& secret) {
   if (!secret.timer.empty()) txn.cancel(secret.timer);
 }
@@ -97,7 +47,7 @@ void set_expiry(WriteTxn& txn, std::string_view name, TokenSecret& secret, LogTi
   if (!secret.is_valid_at(end)) return;
   cancel_expiry(txn, secret);
   secret.end = end;
-  secret.timer = txn.schedule(end, tokens_command_1_2, {"expire", name, std::to_string(secret.id())});
+  secret.timer = txn.schedule(end, tokens_command, {"expire", name, std::to_string(secret.id())});
 }
 
 Result<void> add_secret(WriteTxn& txn, std::string_view name, StoredToken& token, std::string_view hash) {
@@ -109,7 +59,7 @@ Result<void> add_secret(WriteTxn& txn, std::string_view name, StoredToken& token
   return {};
 }
 
-Result<Bytes> create_token_1_2(WriteTxn& txn, const Args& args) {
+Result<Bytes> create_token(WriteTxn& txn, const Args& args) {
   if (auto valid = check_creation(args[1], args[2], args[3]); !valid) return fail(valid.error());
   StoredToken token{.id = Decoder(args[2]).u64(), .created = txn.time()};
   if (!decode_value(args[3], token.rights) || (args.size() == 5 && !decode_value(args[4], token.lifetime)))
@@ -154,16 +104,11 @@ Result<Bytes> rotate_secret(WriteTxn& txn, const Args& args) {
   return Bytes();
 }
 
-Result<Bytes> remove_token(WriteTxn& txn, std::string_view name) {
-  if (is_token_name(name) && txn.table(tokens_table).remove(name)) return Bytes();
-  return fail(missing_token(name));
-}
-
-Result<Bytes> remove_token_1_2(WriteTxn& txn, std::string_view name) {
+Result<Bytes> revoke_token(WriteTxn& txn, std::string_view name) {
   if (const auto token = token_named(txn, name)) {
     for (const TokenSecret& secret : token->secrets) cancel_expiry(txn, secret);
   }
-  return remove_token(txn, name);
+  return remove_token_row(txn, name);
 }
 
 std::vector<std::uint64_t> expired_secrets(std::optional<std::string_view> row) {
@@ -203,6 +148,37 @@ void reduce_for_user(model::Rights& rights) {
 
 }  // namespace
 
+Error unreadable_token() {
+  return {Errc::invalid_argument, "this member does not understand the token; update it"};
+}
+
+Error token_usage() {
+  return {Errc::invalid_argument, "use `flotilla token`, or flotilla/model/tokens.hpp"};
+}
+
+Result<void> check_creation(std::string_view name, std::string_view hash, std::string_view rights) {
+  if (!is_token_name(name)) {
+    return fail(Errc::invalid_argument,
+                fmt::format("the name of a token has 1 to {} letters, digits or characters of `-_.@`, unlike {}",
+                            token_name_bytes_max, in_quotes(name)));
+  }
+  if (rights.size() > rights_bytes_max)
+    return fail(Errc::invalid_argument, "the rights of a token have at most 64 KiB");
+  return hash.size() == token_hash_bytes ? Result<void>() : fail(unreadable_token());
+}
+
+Result<Bytes> insert_token(WriteTxn& txn, std::string_view name, const model::Rights& rights, std::string_view row) {
+  if (auto valid = check_patterns(rights); !valid) return fail(valid.error());
+  if (txn.table(tokens_table).insert(name, row)) return Bytes();
+  return fail(Errc::invalid_argument,
+              fmt::format("there is already a token named {}. Revoke it, or choose another name", name));
+}
+
+Result<Bytes> remove_token_row(WriteTxn& txn, std::string_view name) {
+  if (is_token_name(name) && txn.table(tokens_table).remove(name)) return Bytes();
+  return fail(missing_token(name));
+}
+
 std::uint64_t TokenSecret::id() const {
   return Decoder(hash).u64();
 }
@@ -210,8 +186,8 @@ std::uint64_t TokenSecret::id() const {
 std::optional<StoredToken> decode_token(std::optional<std::string_view> row) {
   if (!row) return std::nullopt;
   StoredToken token;
-  if (LegacyToken legacy; decode_value(*row, legacy)) {
-    token = {1, Decoder(legacy.hash).u64(), legacy.rights.take(), legacy.created, {{legacy.hash}}};
+  if (FirstToken first; decode_value(*row, first)) {
+    token = {1, Decoder(first.hash).u64(), first.rights.take(), first.created, {{first.hash}}};
   } else if (!decode_value(*row, token) || token.form != StoredToken().form) {
     return std::nullopt;
   }
@@ -228,10 +204,8 @@ Result<StoredToken> token_of(const CallerName& caller, const TokenLookup& row_of
   }
   auto token = decode_token(row_of(caller.name));
   if (token && token->id != caller.id) token.reset();
-  // A member of release 1.1 also applies a call without a secret, and cannot decode a row of 1.2. All members must
-  // reach the same result, so such a call fails here too.
-  if (!caller.secret)
-    return token && !token->has_1_2_format() ? Result<StoredToken>(std::move(*token)) : fail(unknown_token());
+  // Only old entries lack the secret, and they could use no other format.
+  if (!caller.secret) return token && token->form == 1 ? Result<StoredToken>(std::move(*token)) : fail(unknown_token());
   if (token) {
     const auto is_presented = [&](const TokenSecret& secret) { return secret.id() == caller.secret; };
     if (const auto presented = std::ranges::find_if(token->secrets, is_presented); presented != token->secrets.end())
@@ -260,10 +234,6 @@ Error unknown_token() {
           detail::Cause::unknown_token};
 }
 
-bool needs_1_2(const model::Rights& rights) {
-  return rights.monitor || !rights.consume.empty() || rights.sql;
-}
-
 std::vector<std::string> creation_args(std::string_view name, std::string_view hash, const model::Rights& rights,
                                        std::optional<std::chrono::milliseconds> lifetime) {
   std::vector<std::string> args{"create", std::string(name), std::string(hash), encode_value(rights)};
@@ -288,7 +258,7 @@ Result<void> permit_token_change(std::string_view caller, const model::Rights& r
   const bool issues = args.size() == 5 && args[0] == "sign_in";
   const bool ends = args.size() >= 2 && args[0] == "sign_out";
   if (rights.administer || (!issues && !ends))
-    return permit(caller, rights, {model::Permission::Kind::command, tokens_command_1_2}, nullptr);
+    return permit(caller, rights, {model::Permission::Kind::command, tokens_command}, nullptr);
   const auto own = CallerParts::of(caller);
   const bool is_own_user = ends && args.size() > 2 && own.user == args[2];
   const bool has_permission = std::ranges::count(rights.commands, std::string_view(model::sign_in_right)) > 0;
@@ -328,25 +298,19 @@ Result<StoredToken> declare_token(WriteTxn& txn, std::string_view name, std::str
   return token;
 }
 
-Result<Bytes> change_tokens(WriteTxn& txn, const Args& args) {
-  if (args.size() == 4 && args[0] == "create") return create_token_1_1(txn, args);
-  if (args.size() == 2 && args[0] == "revoke") return remove_token(txn, args[1]);
-  return fail(token_usage());
-}
-
-Result<Bytes> change_tokens_1_2(WriteTxn& txn, const Args& args, Eviction eviction) {
+Result<Bytes> change_tokens(WriteTxn& txn, const Args& args, const EntryRules& rules) {
   if (const std::string_view caller = txn.caller(); !caller.empty()) {
     const auto allowed = permit_token_change(caller, rights_of_caller(txn.table(tokens_table), caller), args);
     if (!allowed) return fail(allowed.error());
   }
-  if ((args.size() == 5 || args.size() == 6) && args[0] == "sign_in") return add_sign_in(txn, args, eviction);
+  if ((args.size() == 5 || args.size() == 6) && args[0] == "sign_in") return add_sign_in(txn, args, rules);
   if (args.size() >= 2 && args.size() <= 4 && args[0] == "sign_out") return sign_out(txn, args);
   if (args.size() == 1 && args[0] == "sweep") return sweep_sign_ins(txn), Bytes();
   if (args.size() == 3 && args[0] == "declare")
     return declare_token(txn, args[1], args[2]).map([](const StoredToken&) { return Bytes(); });
-  if ((args.size() == 4 || args.size() == 5) && args[0] == "create") return create_token_1_2(txn, args);
+  if ((args.size() == 4 || args.size() == 5) && args[0] == "create") return create_token(txn, args);
   if (args.size() == 5 && args[0] == "rotate") return rotate_secret(txn, args);
-  if (args.size() == 2 && args[0] == "revoke") return remove_token_1_2(txn, args[1]);
+  if (args.size() == 2 && args[0] == "revoke") return revoke_token(txn, args[1]);
   if (args.size() != 3 || args[0] != "expire") return fail(token_usage());
   expire_secret(txn, args[1], args[2]);
   return Bytes();

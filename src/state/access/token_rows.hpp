@@ -7,10 +7,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "flotilla/command.hpp"
 #include "state/access/permissions.hpp"
+#include "state/values/entry_rules.hpp"
 #include "state/values/payload.hpp"
 
 namespace flotilla::state {
@@ -30,7 +32,7 @@ struct TokenSecret {
 };
 
 struct StoredToken {
-  std::uint32_t form = 2;  ///< the row format: 1 is the only one that release 1.1 can read
+  std::uint32_t form = 2;  ///< the row format: 1 is that of a FirstToken
   std::uint64_t id = 0;    ///< the id of its first secret, which a rotation does not change
   model::Rights rights = {};
   LogTime created = {};
@@ -38,8 +40,20 @@ struct StoredToken {
   std::optional<std::chrono::milliseconds> lifetime = {};
   std::uint64_t generation = 0;  ///< raising it ends all sign-ins that this token has issued
   bool is_declared = false;      ///< a program declared it as an issuer; its hash is random, so nobody has its secret
+};
+/// The first format of a row, which stored tokens keep until they are rotated.
+struct FirstToken {
+  struct Rights {
+    std::vector<std::string> commands, queries, read, write;
+    bool administer = false;
 
-  bool has_1_2_format() const { return form > 1; }
+    model::Rights take() {
+      return {std::move(commands), std::move(queries), std::move(read), std::move(write), administer};
+    }
+  };
+  Bytes hash;
+  Rights rights;
+  LogTime created;
 };
 /// Decodes either row format. Returns nullopt if the row is missing or is not a token.
 std::optional<StoredToken> decode_token(std::optional<std::string_view> row);
@@ -55,27 +69,27 @@ Error expired_token();
 /// Requires: token_of() has accepted the caller in the same transaction.
 model::Rights rights_of_caller(const Table& tokens, std::string_view caller);
 
-/// Whether any of these permissions is unknown to release 1.1.
-bool needs_1_2(const model::Rights& rights);
-
-/// These build the arguments of the two commands below. Only the command of 1.2 accepts a lifetime, the permissions of
-/// 1.2, a rotation or a declaration.
+/// These build the arguments of change_tokens().
 std::vector<std::string> creation_args(std::string_view name, std::string_view hash, const model::Rights& rights,
                                        std::optional<std::chrono::milliseconds> lifetime = {});
 std::vector<std::string> rotation_args(std::string_view name, std::string_view hash, const model::Rotation& rotation);
 std::vector<std::string> revocation_args(std::string_view name);
 std::vector<std::string> declaration_args(std::string_view name, const model::Rights& rights);
-/// Checks whether the caller may run the command of 1.2 with these arguments. An issuer may issue and end its own
+/// Checks whether the caller may run change_tokens() with these arguments. An issuer may issue and end its own
 /// sign-ins without `administer`, so the name of the command alone cannot decide that.
 Result<void> permit_token_change(std::string_view caller, const model::Rights& rights, const Args& args);
 /// Returns the token, or fails with not_found if it is missing or has expired.
 Result<StoredToken> valid_token(WriteTxn& txn, std::string_view name);
 /// Creates an issuer without a secret, or updates its permissions. `rights` is an encoded model::Rights.
 Result<StoredToken> declare_token(WriteTxn& txn, std::string_view name, std::string_view rights);
-/// Which sign-in a user loses who has too many.
-enum class Eviction : std::uint8_t { oldest, first_to_expire };
-/// The commands of release 1.1 and of release 1.2. The versions of the second one differ in their eviction.
-Result<Bytes> change_tokens(WriteTxn& txn, const Args& args);
-Result<Bytes> change_tokens_1_2(WriteTxn& txn, const Args& args, Eviction eviction);
+/// The command.
+Result<Bytes> change_tokens(WriteTxn& txn, const Args& args, const EntryRules& rules);
+
+// These parts of it also serve state/earlier.
+Error token_usage();
+Error unreadable_token();
+Result<void> check_creation(std::string_view name, std::string_view hash, std::string_view rights);
+Result<Bytes> insert_token(WriteTxn& txn, std::string_view name, const model::Rights& rights, std::string_view row);
+Result<Bytes> remove_token_row(WriteTxn& txn, std::string_view name);
 
 }  // namespace flotilla::state

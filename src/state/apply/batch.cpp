@@ -21,8 +21,9 @@
 #include "flotilla/model/errors.hpp"
 #include "flotilla/selection.hpp"
 #include "raft/configuration.hpp"
-#include "state/apply/format_upgrade.hpp"
 #include "state/copies/content.hpp"
+#include "state/earlier/rules.hpp"
+#include "state/earlier/sessions.hpp"
 #include "state/lmdb/space.hpp"
 #include "state/lmdb/writes.hpp"
 #include "state/rows/caveats.hpp"
@@ -43,30 +44,20 @@ constexpr auto out_of_memory_pause = std::chrono::milliseconds(10);
 /// A batch ends early after so many bytes of large values. They stay in memory until the commit, and small commands can
 /// write any number of them.
 constexpr std::uint64_t written_bytes_wanted = 64u << 20;
-// All members have milestones at the same entries: every so many, and the first of each second of log time.
-constexpr std::uint64_t milestone_entries = 1024;
-constexpr std::uint64_t second = 1'000'000;
-/// Consumers get only what the members have compared, so members with a journal have further milestones.
-constexpr std::uint64_t journal_milestone_time = second / 20;
 using encoding::error_text_bytes_max;
 
 /// The error of a command as all members keep it. Every code but these three says something about the call or the
 /// member, for example whether to repeat the call. Only the library knows that, so a command cannot return it.
-Error normalised(const Error& error) {
+Error normalised(const Error& error, const EntryRules& rules = {}) {
   constexpr std::array kept = {Errc::invalid_argument, Errc::not_found, Errc::too_many_tables};
-  const auto code = std::find_if(kept.begin(), kept.end(), [&](Errc one) { return error == one; });
-  return {code == kept.end() ? Errc::command_failed : *code, error.message().substr(0, error_text_bytes_max), error};
-}
-
-/// The same by the rules of 0.1.0, which kept every code of the library but one.
-Error normalised_as_in_0_1(const Error& error) {
-  const bool is_kept = error.code().category() == category() && error != Errc::session_full;
+  const bool is_kept = rules.classifies_errors ? std::ranges::any_of(kept, [&](Errc one) { return error == one; })
+                                               : error.code().category() == category() && error != Errc::session_full;
   return {is_kept ? error.errc() : Errc::command_failed, error.message().substr(0, error_text_bytes_max), error};
 }
 
 /// Whether a call that has ended with this error can still run under its request id, for example with a renewed sign-in.
-bool leaves_request_open(const CommandPayload& payload, const Error& error, const Programs& voters) {
-  if (voters.are_all_upgraded() && model::error_as<model::NotReady>(error)) return true;
+bool leaves_request_open(const CommandPayload& payload, const Error& error, const EntryRules& rules) {
+  if (rules.retries_not_ready && model::error_as<model::NotReady>(error)) return true;
   return error == Errc::session_full || (payload.caller.secret && model::is_unknown_token(error));
 }
 
@@ -144,11 +135,6 @@ Result<BatchStep> Batch::run(std::span<const raft::Entry> entries) {
                           : has_record  ? redo_call(entry, parts_.records[entry.index - before_.next()])
                                         : run_entry(entry);
     if (!progress || *progress != BatchStep::done) return progress;
-    const bool is_call = entry.type == raft::EntryType::command && !parts_.redoes;
-    if (is_call && effect_.code == 0 && parts_.command.name == upgrade_format_command &&
-        is_format_command(parts_.commands.find(upgrade_format_command, entry.version()))) {
-      if (auto upgraded = upgrade_format(entry); !upgraded) return fail(upgraded.error());
-    }
     ran(entry);
     parts_.replay_check.ran(entry, effect_);
     if (!parts_.replay_check.agrees({entry.index, applied_.digest})) return fail(Error(Errc::diverged));
@@ -160,24 +146,25 @@ Result<BatchStep> Batch::run(std::span<const raft::Entry> entries) {
 }
 
 void Batch::ran(const raft::Entry& entry) {
-  const std::uint64_t before = applied_.time;
   applied_.index = entry.index;
   applied_.term = entry.term;
   applied_.time = time_of(entry);
-  // Members were converted at different entries of 0.1.0. They can only agree if the digest begins after the last one.
-  applied_.digest = entry.is_of_0_1() ? 0 : next_digest(applied_.digest, entry.index, effect_);
+  // Members were converted at different entries. They can only agree if the digest begins after the last one.
+  applied_.digest = entry.is_converted() ? 0 : next_digest(applied_.digest, entry.index, effect_);
   if (parts_.changes != nullptr) digests_.push_back(applied_.digest);
   parts_.votes.push_back({applied_.digest, result_hash_, entry.type == raft::EntryType::command});
-  bool new_period = applied_.time / second != before / second;
   if (parts_.effects != nullptr)
-    parts_.effects->end_entry({entry.term, applied_.time, applied_.digest, effect_.code, entry.is_of_0_1()});
+    parts_.effects->end_entry({entry.term, applied_.time, applied_.digest, effect_.code, entry.is_converted()});
   if (parts_.call_results != nullptr)
     append_call_result(*parts_.call_results, entry.crc, stored_result_, stored_caveat_);
-  if (parts_.has_journal) new_period = applied_.time / journal_milestone_time != before / journal_milestone_time;
-  if (new_period || entry.index.value % milestone_entries == 0) milestones_.push_back({entry.index, applied_.digest});
 }
 
 Result<BatchStep> Batch::run_entry(const raft::Entry& entry) {
+  if (!entry.has_known_rules()) {
+    return fail(Errc::stopped, fmt::format("a later release has logged entry {}. The log keeps it; update this "
+                                           "program, then start it again",
+                                           entry.index.value));
+  }
   switch (entry.type) {
     case raft::EntryType::noop:
       // The first entry of a term does not sweep. Reads wait for it, so it must fit even when space is short.
@@ -197,34 +184,25 @@ Result<BatchStep> Batch::run_entry(const raft::Entry& entry) {
 Result<void> Batch::apply_configuration(const raft::Entry& entry) {
   auto configuration = raft::decode_configuration(entry.payload.view());
   if (!configuration) return fail(Errc::stopped, fmt::format("configuration {} is malformed", entry.index.value));
-  const Nodes before = parts_.sessions.nodes();
   parts_.sessions.end_removed(applied_.configuration, *configuration);
   applied_.configuration = std::move(*configuration);
   applied_.configuration_index = entry.index;
   configuration_changed_ = true;
   record(EffectOp::Kind::configuration, {}, entry.payload.view());
-  return follow_members(entry, before);
+  return {};
 }
 
 Result<void> Batch::apply_session(const raft::Entry& entry) {
   const auto payload = decode_session(entry.payload.view());
   if (!payload) return fail(Errc::stopped, fmt::format("session entry {} is malformed", entry.index.value));
-  const Nodes before = parts_.sessions.nodes();
   answer({payload->session, 0}, entry, parts_.sessions.open(*payload));
   record(EffectOp::Kind::session, {}, entry.payload.view());
-  return follow_members(entry, before);
+  return earlier::has_recorded(payload->shapes) ? Result<void>() : upgrade_format(entry);
 }
 
-Result<void> Batch::follow_members(const raft::Entry& entry, const Nodes& before) {
-  bool upgrades = false;
-  if (const int code = follow_new_database(rows(), before, applied_.configuration, parts_.sessions, upgrades);
-      code != 0)
-    return fail(lmdb::error_of(code, "record whether the database is new"));
-  return upgrades ? upgrade_format(entry) : Result<void>();
-}
-
+/// Does nothing if the database has the newest format.
 Result<void> Batch::upgrade_format(const raft::Entry& entry) {
-  // Both kinds of entries have the random number of a session.
+  // The entry has the random number of its session.
   const std::string_view payload = entry.payload.view();
   const int code =
       parts_.requests.create_index(rows(), {.seed = XXH3_64bits_withSeed(payload.data(), payload.size(), entry.time)});
@@ -262,13 +240,14 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
   };
   // This comes before the answers to repeated calls, because a member without the command must not answer them either.
   const unsigned version = entry.version();
-  const CommandFn* const command = parts_.commands.find(payload.name, version);
+  const CommandFn* const command = earlier::find_command(parts_.commands, entry, payload.name);
   if (command == nullptr) {
     return fail(Errc::unknown_command,
                 fmt::format("entry {} of the log runs the command '{}', which this program has not registered",
                             entry.index.value, command_label(payload.name, version)));
   }
   parts_.voter_shapes.update(parts_.commands, parts_.sessions, applied_);
+  rules_ = earlier::rules_of(entry, payload, parts_.voter_shapes.programs());
   const auto refusal = parts_.voter_shapes.refuse(payload, version, entry.index);
   if (!refusal) return fail(refusal.error());
   // Such a call leaves no trace: its timer stays, and its request id can be used again.
@@ -301,11 +280,11 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
   if (!*refusal && parts_.safeguards.skipped.contains(id_of(entry))) {
     return execute(*command, entry, skipped_error(payload.name, entry.index));
   }
-  if (!*refusal && has_crashed_members(payload))
+  if (!*refusal && rules_.refuses_crashing_inputs && has_crashed_members(payload))
     return execute(*command, entry, crashing_input_error(payload.name, entry.index));
-  if (!*refusal && payload.name == upgrade_format_command && is_format_command(command))
-    return execute(*command, entry, refuse_format_upgrade(applied_.configuration, parts_.sessions));
-  return too_early ? finish(entry, {fail(**refusal)}) : execute(*command, entry, *refusal);
+  if (too_early) return finish(entry, {fail(**refusal)});
+  return execute(*command, entry,
+                 *refusal ? *refusal : earlier::refusal_of(*command, applied_.configuration, parts_.sessions));
 }
 
 /// Runs a call that has not run before, and records how it ended. With a `refusal`, the call fails without running.
@@ -350,8 +329,7 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
     if (const KnownTable* const table = schema->find(name))
       parts_.deferred_work.truncations.add(entry.index.value, {name, table->stored.format.layout, caveat});
   }
-  if (is_named(payload) &&
-      (ending->result || !leaves_request_open(payload, ending->result.error(), parts_.voter_shapes.programs()))) {
+  if (is_named(payload) && (ending->result || !leaves_request_open(payload, ending->result.error(), rules_))) {
     int code =
         parts_.requests.store(rows(), payload, entry.index, time_of(entry), ending->result, ending->replicated_text);
     if (ending->result) stored_caveat_ = caveat;
@@ -415,7 +393,7 @@ int Batch::keep_timer() {
 Result<void> Batch::keep_failed_timer(const raft::Entry& entry, const Error& error) {
   const CommandPayload& timer = parts_.command;
   const Programs& programs = parts_.voter_shapes.programs();
-  if (!programs.are_all_upgraded() || is_schema_command(timer.name)) return {};
+  if (!rules_.keeps_failed_timers || is_schema_command(timer.name)) return {};
   const auto typed = programs.own().parameters.find(timer.name);
   const std::string_view parameters = typed == programs.own().parameters.end() ? std::string_view() : typed->second;
   if (parts_.effects != nullptr) parts_.effects->truncate(effects_before_timer_);
@@ -453,9 +431,7 @@ Result<std::optional<Ending>> Batch::ended_before(const raft::Entry& entry) cons
 Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   const CommandPayload& payload = parts_.command;
   has_called_ = true;
-  state_.begin_command(entry.term, entry.index, time_of(entry));
-  if (entry.is_of_0_1()) state_.follow_0_1();
-  if (payload.is_strict) state_.be_strict();
+  state_.begin_command(entry.term, entry.index, time_of(entry), rules_);
   auto reads = parts_.monitor.record_reads(payload, state_);
   parts_.running.command.store(&command, std::memory_order_relaxed);
   parts_.running.crc.store(entry.crc, std::memory_order_relaxed);
@@ -465,7 +441,7 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   const auto assertions = assertion_failures();
   const auto thrown = [&](std::string_view what) {
     constexpr auto cause = detail::Cause::quotes_data;
-    if (state_.follows_0_1())
+    if (!state_.rules().classifies_errors)
       return fail(Errc::command_failed, std::string(what.substr(0, error_text_bytes_max)), cause);
     // The text of an exception may say little. For example, that of std::stol is "stol".
     std::string text = fmt::format("the command {} threw an exception: {}", payload.name, what);
@@ -479,11 +455,10 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
         payload.caller.name.empty() ? Result<void>() : state_.act_for(payload.caller, payload.name);
     ending.result = allowed ? command(txn, Args(payload.args)) : fail(allowed.error());
     if (ending.result && state_.references()) check_references(txn);
-    if (!ending.result)
-      ending.result = fail((state_.follows_0_1() ? normalised_as_in_0_1 : normalised)(ending.result.error()));
+    if (!ending.result) ending.result = fail(normalised(ending.result.error(), state_.rules()));
   } catch (const std::bad_alloc& exception) {
     ending = {thrown(exception.what()), false, true};
-  } catch (const detail::Rejected& rejected) {
+  } catch (const model::Rejected& rejected) {
     ending.result = fail(normalised(rejected.error()));
   } catch (const StopMember& exception) {
     cannot_run = exception.what();
@@ -511,20 +486,20 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
                                            payload.name, entry.index.value, *cannot_run));
   }
   // This error counts, because what the command returned or threw may only be a consequence of it.
-  if (const auto& misuse = state_.misuse(); misuse && payload.is_strict && detail::parts_of_error(*misuse)) {
+  if (const auto& misuse = state_.misuse(); misuse && rules_.is_strict && detail::parts_of_error(*misuse)) {
     ending = {fail(*misuse)};  // a typed error must begin with its name
-  } else if (misuse && (ending.result || !state_.follows_0_1())) {
+  } else if (misuse && (ending.result || state_.rules().classifies_errors)) {
     ending = {fail(Error(misuse->code(), fmt::format("command {}: {}", payload.name, misuse->message()),
                          detail::CauseSet(*misuse) | detail::Cause::quotes_data))};
   }
   if (!ending.replicated_text && !payload.request.is_timer()) {
     log_line(parts_.log_sink, LogLevel::info, "entry {}: {}", entry.index.value, ending.result.error().message());
   }
-  ending.is_early = !ending.result && payload.is_strict && state_.findings().is_early;
+  ending.is_early = !ending.result && rules_.is_strict && state_.findings().is_early;
   if (!ending.result) return ending;
   if (auto written = state_.write_runs(); !written) return fail(written.error());
   if (auto retired = state_.retire_indexes(); !retired) return fail(retired.error());
-  ending.is_kept_whole = state_.follows_0_1();
+  ending.is_kept_whole = !state_.rules().limits_kept_results;
   if (auto checked = check_result(*ending.result); !checked) ending.result = fail(checked.error());
   return ending;
 }
@@ -535,7 +510,7 @@ Result<void> Batch::check_result(const Bytes& result) const {
     return fail(Errc::command_failed, fmt::format("the result has {} bytes, over the limit of {}", result.size(),
                                                   Sessions::result_bytes_max));
   }
-  if (!parts_.sessions.fits(parts_.command.call.session, result.size(), state_.follows_0_1()))
+  if (!parts_.sessions.fits(parts_.command.call.session, result.size(), !state_.rules().limits_kept_results))
     return fail(Error(Errc::session_full));
   return {};
 }

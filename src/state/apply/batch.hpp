@@ -49,7 +49,7 @@ struct Ending {
   bool out_of_memory = false;    ///< the command threw std::bad_alloc
   std::size_t copied_bytes = 0;  ///< see WriteTxnState::copied_bytes()
   bool is_kept_whole = false;    ///< see StoredResult::of()
-  bool is_early = false;         ///< a strict call has failed, but may succeed after a migration or an upgrade
+  bool is_early = false;         ///< the call has failed, but may succeed after a migration or an upgrade
 };
 
 /// What earlier runs of the same batch found out about its commands. The keys are indexes of their entries.
@@ -89,11 +89,10 @@ class Batch {
     const Safeguards& safeguards;
     DeferredWork& deferred_work;
     CallMonitor& monitor;
-    EventList* changes;         ///< gets what the batch changes; nullptr: nobody wants to know
-    EffectRecorder* effects;    ///< the same for the journal and the redo log
-    std::string* call_results;  ///< see append_call_result(); nullptr without a redo log
-    std::vector<Vote>& votes;   ///< gets one for each entry
-    bool has_journal;
+    EventList* changes;                   ///< gets what the batch changes; nullptr: nobody wants to know
+    EffectRecorder* effects;              ///< the same for the journal and the redo log
+    std::string* call_results;            ///< see append_call_result(); nullptr without a redo log
+    std::vector<Vote>& votes;             ///< gets one for each entry
     bool redoes;                          ///< see Store::redo_effects()
     std::span<const RedoRecord> records;  ///< see Store::redo(); from the first entry of the batch on
   };
@@ -109,7 +108,6 @@ class Batch {
   // After a commit:
   Applied& applied() noexcept { return applied_; }
   std::vector<Outcome>& outcomes() noexcept { return outcomes_; }
-  const std::vector<DigestAt>& milestones() const noexcept { return milestones_; }
   /// The digest after each entry, if changes are recorded.
   const std::vector<std::uint64_t>& digests() const noexcept { return digests_; }
   std::uint64_t large_value_bytes() const { return state_.large_value_bytes(); }
@@ -121,7 +119,6 @@ class Batch {
   Result<BatchStep> run_entry(const raft::Entry& entry);
   Result<void> apply_configuration(const raft::Entry& entry);
   Result<void> apply_session(const raft::Entry& entry);
-  Result<void> follow_members(const raft::Entry& entry, const Nodes& before);
   Result<void> upgrade_format(const raft::Entry& entry);
   void apply_decision(const raft::Entry& entry);
   bool has_crashed_members(const CommandPayload& call) const;
@@ -163,6 +160,7 @@ class Batch {
   bool versions_changed_ = false;
   bool decided_changed_ = false;
   std::uint32_t result_hash_ = 0;                ///< see Vote; of the entry that runs
+  EntryRules rules_;                             ///< of the command entry that runs
   Effect effect_;                                ///< of the entry that runs
   const StoredResult* stored_result_ = nullptr;  ///< what that entry has added to its session
   std::string_view stored_caveat_;
@@ -172,7 +170,6 @@ class Batch {
   bool has_called_ = false;  ///< this run has called a command, which another run would call again
   std::size_t sweeps_ = 0;   ///< see Requests::removed_per_sweep
   std::vector<Outcome> outcomes_;
-  std::vector<DigestAt> milestones_;
   std::vector<std::uint64_t> digests_;
 };
 

@@ -25,12 +25,11 @@ void drop_old_votes(OwnVotes::Copy& copy) {
 }  // namespace
 
 Voting Voting::of(const raft::Configuration& members, const Nodes& nodes, NodeId self) {
-  Voting voting{.all_vote = true, .is_only_voter = members.is_voter(self) && !members.has_other_voters(self)};
+  Voting voting{.is_only_voter = members.is_voter(self) && !members.has_other_voters(self)};
   for (const NodeId id : members.ids()) {
     const auto recorded = nodes.shapes.find(id);
     if (recorded == nodes.shapes.end()) continue;
     const auto notes = RunNotes::in(recorded->second);
-    if (!notes && members.is_voter(id)) voting.all_vote = false;
     (notes && notes->waits ? voting.some_wait : voting.some_early) = true;
   }
   return voting;
@@ -137,7 +136,7 @@ void OwnVotes::settle() {
   const Voting& voting = own_.voting;
   if (voting.some_early) own_.early_through = last;
   if (voting.is_only_voter) own_.confirmed = last;
-  waits_ = wants_to_wait_ && voting.all_vote && !voting.is_only_voter;
+  waits_ = wants_to_wait_ && !voting.is_only_voter;
   Index through = waits() ? released() : last;
   // The next entries may have changed no table, so that a read need not wait for them.
   while (own_.chain.has(through.next()) && !own_.chain.at(through.next()).may_write) ++through;

@@ -21,14 +21,13 @@ namespace flotilla::state {
 /// How the members of a configuration answer, by what they have recorded at their starts. A member that has recorded nothing
 /// yet has no calls, so it is left out.
 struct Voting {
-  bool all_vote = false;       ///< no voter runs release 1.2 or an earlier one
   bool some_wait = false;      ///< a member holds its answers until they are confirmed
   bool some_early = false;     ///< a member does not
   bool is_only_voter = false;  ///< this member confirms its own votes
 
   static Voting of(const raft::Configuration& members, const Nodes& nodes, NodeId self);
   /// Whether callers rely on votes, so that none may be changed freely.
-  bool is_binding() const { return all_vote && some_wait; }
+  bool is_binding() const { return some_wait; }
 };
 
 /// An entry is *confirmed* once a majority of the voters has this member's digest for it. An answer is *released* once it
@@ -53,7 +52,7 @@ class OwnVotes {
     std::shared_ptr<const Configurations> configurations = std::make_shared<Configurations>();
   };
 
-  /// From now on, answers wait for votes if `waits` is set and the cluster can vote. save() writes to `path`, and this takes
+  /// From now on, answers wait for votes if `waits` is set. save() writes to `path`, and this takes
   /// from there what an earlier run knew. Call it before the first entry is applied.
   void keep(files::FileSystem& files, std::string path, bool waits);
   /// Writes what the next start could not compute if it began with this checkpoint. If the file is lost, a decision

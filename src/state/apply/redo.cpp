@@ -55,9 +55,8 @@ Result<BatchStep> Batch::redo_call(const raft::Entry& entry, const RedoRecord& r
 }
 
 Result<BatchStep> Batch::redo(const raft::Entry& entry, EffectRecord record) {
-  state_.begin_command(entry.term, entry.index, entry.time);
-  // The rules of 0.1.0 put no limit on the size of the writes, so any recorded entry fits.
-  state_.follow_0_1();
+  // Whatever an entry has written must fit again.
+  state_.begin_command(entry.term, entry.index, entry.time, {.limits_writes = false});
   Result<void> done;
   try {
     for (EffectOp op; done && take_op(record.ops, op);) done = redo(entry, op);
@@ -71,7 +70,7 @@ Result<BatchStep> Batch::redo(const raft::Entry& entry, EffectRecord record) {
   if (!done) return fail(done.error());
   txn_->keep();
   effect_ = {record.code, state_.written()};
-  const std::uint64_t digest = entry.is_of_0_1() ? 0 : next_digest(applied_.digest, entry.index, effect_);
+  const std::uint64_t digest = entry.is_converted() ? 0 : next_digest(applied_.digest, entry.index, effect_);
   if (digest != record.digest || !record.ops.empty()) return record_mismatch(entry);
   return BatchStep::done;
 }

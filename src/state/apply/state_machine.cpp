@@ -78,7 +78,6 @@ Result<std::vector<Outcome>> StateMachine::apply(Database& database, std::span<c
   if (fault_) return fail(*fault_);
   while (!entries.empty() && entries.front().index <= applied_.index) entries = entries.subspan(1);
   std::vector<Outcome> outcomes;
-  milestones_.clear();
   if (entries.empty()) return outcomes;
   FLOTILLA_ASSERT(entries.front().index == applied_.index.next());
   FLOTILLA_ASSERT(entries.back().index - entries.front().index == entries.size() - 1);
@@ -129,26 +128,10 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
     auto txn = database.begin_batch(std::max(applied_.time, entries.front().time));
     if (!txn) return fail(txn.error());
     Batch batch(std::move(*txn),
-                {database,
-                 commands_,
-                 log_sink_,
-                 sessions_,
-                 voter_shapes_,
-                 requests_,
-                 replay_check_,
-                 earlier_runs_,
-                 command_,
-                 running_,
-                 safeguards_,
-                 deferred_work_,
-                 *monitor_,
-                 feed_.recording() ? &changes_ : nullptr,
-                 sink_ != nullptr || appends ? &effects_ : nullptr,
-                 appends ? &call_results_ : nullptr,
-                 batch_votes_,
-                 sink_ != nullptr,
-                 redoes_,
-                 records_},
+                {database, commands_, log_sink_, sessions_, voter_shapes_, requests_, replay_check_, earlier_runs_,
+                 command_, running_, safeguards_, deferred_work_, *monitor_, feed_.recording() ? &changes_ : nullptr,
+                 sink_ != nullptr || appends ? &effects_ : nullptr, appends ? &call_results_ : nullptr, batch_votes_,
+                 redoes_, records_},
                 applied_);
     const auto ran = batch.run_and_commit(entries);
     if (!ran && !can_run_again(ran.error())) return fail(ran.error());
@@ -212,7 +195,6 @@ void StateMachine::committed(Environment& env, Batch& batch) {
   if (nodes_changed || batch.changed_tables() || batch.applied().time / minute != applied_.time / minute)
     deferred_work_.early_timers.clear();
   FLOTILLA_ASSERT(batch.applied().index > applied_.index);
-  milestones_.insert(milestones_.end(), batch.milestones().begin(), batch.milestones().end());
   applied_ = std::move(batch.applied());
   if (nodes_changed || voting_changed) publish_nodes();
   votes_.add(batch_votes_, voting_);

@@ -62,8 +62,6 @@ class StateMachine {
   void set_fault(const Error& error) { fault_ = error; }
 
   const Applied& applied() const noexcept { return applied_; }
-  /// See Store::milestones().
-  const std::vector<DigestAt>& milestones() const noexcept { return milestones_; }
   /// See Store::replay_check().
   ReplayCheck& replay_check() noexcept { return replay_check_; }
   /// See Store::safeguards().
@@ -124,7 +122,6 @@ class StateMachine {
   Hints hints_{commands_, safeguards_};
   DeferredWork deferred_work_;
   const std::shared_ptr<CallMonitor> monitor_ = std::make_shared<CallMonitor>();
-  std::vector<DigestAt> milestones_;  ///< of the last apply()
   // Only used while a batch runs:
   EarlierRuns earlier_runs_;
   std::uint64_t committed_bytes_ = 0;  ///< roughly what this apply() has written so far

@@ -24,9 +24,9 @@ constexpr std::size_t timers_per_read = 8;
 template <class Txn, class Visit>
 Bytes scan_timers(const Txn& txn, Bytes after, const Visit& visit) {
   for (std::size_t bytes = 0;;) {
-    std::vector<detail::Timer> timers = txn.timers(timers_per_read, after);
+    std::vector<ReadTxn::Timer> timers = txn.timers(timers_per_read, after);
     if (timers.empty()) return {};
-    for (detail::Timer& timer : timers) {
+    for (ReadTxn::Timer& timer : timers) {
       after = timer.id;
       bytes += bytes_per_timer;
       for (const Bytes& argument : timer.args) bytes += sizeof(std::uint32_t) + argument.size();
@@ -45,7 +45,7 @@ std::optional<std::string> command_of_timer(const WriteTxn& txn, std::string_vie
     previous[at] = static_cast<char>(previous[at] - 1);
     if (id[at] != '\0') break;
   }
-  const std::vector<detail::Timer> next = txn.timers(1, previous);
+  const std::vector<ReadTxn::Timer> next = txn.timers(1, previous);
   return !next.empty() && next[0].id == id ? std::optional(next[0].command) : std::nullopt;
 }
 
@@ -60,7 +60,7 @@ Result<Bytes> cancel_timers(WriteTxn& txn, const Args& args) {
   CancelledTimers cancelled;
   if (args.size() == 3 && args[0] == cancel_by_command) {
     if (auto allowed = check_cancellable(args[1]); !allowed) return fail(allowed.error());
-    cancelled.next = scan_timers(txn, Bytes(args[2]), [&](const detail::Timer& timer) {
+    cancelled.next = scan_timers(txn, Bytes(args[2]), [&](const ReadTxn::Timer& timer) {
       if (timer.command == args[1] && txn.cancel(timer.id)) ++cancelled.count;
     });
     return encode_value(cancelled);
@@ -135,7 +135,7 @@ detail::FailedTimerPage failed_timer_page(const ReadTxn& txn, std::string_view c
 TimerPage timer_page(const ReadTxn& txn, std::string_view command, std::string_view after,
                      const std::vector<CommandInfo>& program) {
   TimerPage page;
-  page.next = scan_timers(txn, Bytes(after), [&](detail::Timer& timer) {
+  page.next = scan_timers(txn, Bytes(after), [&](ReadTxn::Timer& timer) {
     if (!command.empty() && timer.command != command) return;
     const auto known = std::ranges::lower_bound(program, timer.command, {}, &CommandInfo::name);
     if (known != program.end() && known->name == timer.command) {

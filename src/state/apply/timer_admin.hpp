@@ -27,7 +27,7 @@ inline constexpr std::string_view drop_action = "drop";
 // Clients decode the next two structures, so their fields keep this order.
 
 struct TimerPage {
-  std::vector<detail::Timer> timers;
+  std::vector<ReadTxn::Timer> timers;
   std::map<std::string, std::vector<std::string>> parameter_types;  ///< of the typed commands among them
   Bytes next;  ///< the next page begins after this id; empty if there is none
 };

@@ -42,7 +42,7 @@ std::optional<std::string> retyped_timer(const ReadTxn& txn, const std::set<std:
   if (retyped.empty()) return std::nullopt;
   constexpr std::size_t page = 64;
   for (auto timers = txn.timers(page); !timers.empty(); timers = txn.timers(page, timers.back().id)) {
-    for (const detail::Timer& timer : timers) {
+    for (const ReadTxn::Timer& timer : timers) {
       if (timer.args.empty() || !retyped.contains(timer.command)) continue;
       return fmt::format(
           "the command '{}' has changed between bytes and typed parameters, but a timer waits with the old ones. Keep "
@@ -78,24 +78,20 @@ void OwnProgram::add_to(Shapes& shapes) const {
     shapes.emplace(verified_label, build_text(*notes_));
 }
 
-OwnProgram::Others OwnProgram::others_in(const Nodes& nodes) const {
-  Others others;
-  for (const auto& [id, shapes] : nodes.shapes) {
+bool OwnProgram::have_same_meanings(const Nodes& nodes) const {
+  return std::ranges::all_of(nodes.shapes, [&](const auto& member) {
     // The row of this member may still be that of its last run. A row without commands is that of a removed member, or
     // of a program that has no tables.
-    if (id == self_ || nodes.commands.at(id).empty()) continue;
-    const auto notes = ProgramNotes::in(shapes);
-    others.have_notes = others.have_notes && notes;
-    others.are_upgraded = others.are_upgraded && Programs({&shapes}).are_all_upgraded();
-    others.have_same_meanings = others.have_same_meanings && notes && notes->meanings == notes_->meanings;
-  }
-  return others;
+    if (member.first == self_ || nodes.commands.at(member.first).empty()) return true;
+    const auto notes = ProgramNotes::in(member.second);
+    return notes && notes->meanings == notes_->meanings;
+  });
 }
 
-OwnProgram::Others OwnProgram::others(const std::shared_ptr<const Nodes>& nodes) const {
+bool OwnProgram::all_have_same_meanings(const std::shared_ptr<const Nodes>& nodes) const {
   const std::lock_guard lock(mutex_);
-  if (std::exchange(nodes_, nodes) != nodes) others_ = others_in(*nodes);
-  return others_;
+  if (std::exchange(nodes_, nodes) != nodes) have_same_meanings_ = have_same_meanings(*nodes);
+  return have_same_meanings_;
 }
 
 void OwnProgram::warn(const std::string& line) {
@@ -144,12 +140,6 @@ Result<void> OwnProgram::check_checkpoint(const Data& data) {
   const auto found = check_rows(data, true);
   if (!found) return fail(found.error());
   for (const auto& [table, index] : found->unmaintained) {
-    if (!others_in(data.nodes).have_notes) {
-      return fail(incompatibility_error(fmt::format(
-          "it cannot maintain the dropped index {}.{}, but a member of release 1.1 or earlier still does. Declare that "
-          "index with functions that give its stored keys, or first upgrade all members with the previous program",
-          table, index)));
-    }
     warn(fmt::format("this program cannot maintain the dropped index {}.{}, so all members stop using it now", table,
                      index));
     notes_->retired.emplace(table, index);
@@ -167,7 +157,7 @@ Result<void> OwnProgram::check_snapshot(const Data& data) {
   // This member tells the others about its lossy layouts and unmaintained indexes only when it starts. So it must
   // refuse a snapshot that reveals further ones.
   for (const auto& layout : found->losing) {
-    if (notes_->losing.contains(layout) || others_in(data.nodes).have_same_meanings) continue;
+    if (notes_->losing.contains(layout) || have_same_meanings(data.nodes)) continue;
     return fail(incompatibility_error(
         fmt::format("its lossy layout {} discards data that other members still write to {}. Start the "
                     "previous program, close all members, and start them with this one",

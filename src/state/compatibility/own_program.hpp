@@ -16,7 +16,7 @@
 namespace flotilla::state {
 
 /// Thread: the checks run during the start, and later on the apply thread. After the start, any thread may call notes()
-/// and others().
+/// and all_have_same_meanings().
 class OwnProgram {
  public:
   /// What a check looks at.
@@ -25,12 +25,6 @@ class OwnProgram {
     const Nodes& nodes;
     const raft::Configuration& members;
     PassProgress& progress;
-  };
-  /// What the other members have recorded about their programs.
-  struct Others {
-    bool have_notes = true;          ///< none of them runs release 1.1 or an earlier one
-    bool are_upgraded = true;        ///< all of them run release 1.3 or a later one
-    bool have_same_meanings = true;  ///< all of them have the meanings of this member's program
   };
 
   /// `commands` must live as long as this.
@@ -44,7 +38,8 @@ class OwnProgram {
   std::shared_ptr<const ProgramNotes> notes() const { return notes_; }
   /// Adds notes() to the shapes of a session, and the build if it has verified the data.
   void add_to(Shapes& shapes) const;
-  Others others(const std::shared_ptr<const Nodes>& nodes) const;
+  /// Whether all other members have recorded the meanings of this member's program.
+  bool all_have_same_meanings(const std::shared_ptr<const Nodes>& nodes) const;
   /// Returns how many rows check_checkpoint() must read because this build is new.
   std::uint64_t unverified_rows(const ReadTxn& txn, const Nodes& nodes) const;
 
@@ -56,7 +51,7 @@ class OwnProgram {
   [[nodiscard]] Result<void> check_snapshot(const Data& data);
 
  private:
-  Others others_in(const Nodes& nodes) const;
+  bool have_same_meanings(const Nodes& nodes) const;
   Provenance provenance_in(const Nodes& nodes, bool is_own_data) const;
   Result<Tolerated> check_rows(const Data& data, bool is_own_data);
   Result<void> check_semantics(const Data& data, bool is_own_data);
@@ -73,7 +68,7 @@ class OwnProgram {
   mutable std::mutex mutex_;
   // Guarded by mutex_:
   mutable std::shared_ptr<const Nodes> nodes_;
-  mutable Others others_;
+  mutable bool have_same_meanings_ = true;
 };
 
 }  // namespace flotilla::state

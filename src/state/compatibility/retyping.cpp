@@ -27,7 +27,7 @@ bool is_retyping_layout(std::string_view layout) {
                           .error();
   command.came_too_early();
   command.set_misuse(early);  // the command was not meant to go on without the table
-  throw detail::Rejected(early.errc(), early.message());
+  throw model::Rejected(early.errc(), early.message());
 }
 
 [[noreturn]] void refuse_old_types(detail::WriteTxnState& command, std::string_view table) {
@@ -106,9 +106,7 @@ void require_no_retyping(detail::WriteTxnState& command, std::string_view table,
       return layout.first == table && is_retyping_layout(layout.second) && !stored.offers(layout.second);
     });
   };
-  // Release 1.2 knows the note only as a disputed layout, which counts only in a strict call.
-  if ((command.is_strict() || voters.are_all_upgraded()) && std::ranges::any_of(voters.known(), awaits))
-    wait_for_retyping(command, table);
+  if (command.rules().awaits_retyping && std::ranges::any_of(voters.known(), awaits)) wait_for_retyping(command, table);
   if (awaits(voters.own())) refuse_old_types(command, table);
 }
 

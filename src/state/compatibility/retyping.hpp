@@ -1,8 +1,8 @@
 // Lets a program give an empty table any new types, without a layout (FORMAT.md#new-types-of-an-empty-table).
 //
 // The table must stay empty from the start of that program until a step has recorded the types. So the member notes a
-// lossy layout with a reserved name. While a voter has that note, no command can use the table on any member, also not
-// on one of release 1.2. The step adds the name to StoredTable::layouts, which ends that time.
+// lossy layout with a reserved name. While a voter has that note, no command can use the table on any member.
+// The step adds the name to StoredTable::layouts, which ends that time.
 #pragma once
 
 #include <string>

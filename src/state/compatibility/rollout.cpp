@@ -58,7 +58,7 @@ void require_same_writes(detail::WriteTxnState& command, std::string_view table,
   const Programs& voters = *command.program().voters;
   if (stored != nullptr) require_no_retyping(command, table, *stored);
   const auto is_pending = [stored](std::string_view layout) { return stored == nullptr || !stored->offers(layout); };
-  const std::string* const disputed = command.is_strict() ? voters.disputed_layout(table) : nullptr;
+  const std::string* const disputed = command.rules().is_strict ? voters.disputed_layout(table) : nullptr;
   if (disputed != nullptr && is_pending(*disputed)) {
     const Error early =
         not_ready_error(table, {},
@@ -69,12 +69,12 @@ void require_same_writes(detail::WriteTxnState& command, std::string_view table,
     command.came_too_early();
     // The command must fail even if it catches the exception, because it was not meant to go on without the table.
     command.set_misuse(early);
-    throw detail::Rejected(early.errc(), early.message());
+    throw model::Rejected(early.errc(), early.message());
   }
   for (const ProgramNotes& voter : voters.known()) {
     if (!voter.losing.empty())
       require_layouts(command, table, stored, voter.losing, is_being_rebuilt(command, table, stored));
-    if (command.is_strict()) require_layouts(command, table, stored, voter.widening, false);
+    if (command.rules().is_strict) require_layouts(command, table, stored, voter.widening, false);
   }
   for (const auto& [name, layout] : voters.own().losing) {
     if (name == table && is_pending(layout) && voters.all_differ_from_own() && !voters.all_have_layout(table, layout))
@@ -110,7 +110,7 @@ bool check_truncation(detail::WriteTxnState& command, std::string_view table, co
     truncation = fmt::format("the number {} in the row {} of {} does not fit the stored type {}",
                              detail::decimal_text(number, places), key_text(declared.key_type, key), table,
                              is_rounded ? fmt::format("Decimal<{}>", kept) : narrow.kind + narrow.number);
-    if (!command.is_strict() || !widened_by_all(voters, declared, format, *old).contains(&narrow)) return;
+    if (!command.rules().is_strict || !widened_by_all(voters, declared, format, *old).contains(&narrow)) return;
     command.came_too_early();
     throw not_ready_error(table, {}, truncation + ". Call DB::migrate(), which widens it");
   });
@@ -130,7 +130,8 @@ void refuse_lost_value(detail::WriteTxnState& command, std::string_view table, c
     const auto theirs = voter.meanings.tables.find(table), own = voters.own().meanings.tables.find(table);
     return theirs != voter.meanings.tables.end() && theirs->second.rows == own->second.rows;
   };
-  if (!voters.are_all_upgraded() || !voters.are_all_known() || !std::ranges::all_of(voters.known(), has_own_layouts))
+  if (!command.rules().refuses_lost_values || !voters.are_all_known() ||
+      !std::ranges::all_of(voters.known(), has_own_layouts))
     return;
   const auto& declared = *find_table(detail::Declarations::of(*command.program().commands), table);
   const auto* const format =

@@ -205,7 +205,7 @@ Misreading misread_timers(const ReadTxn& txn, const Commands& commands, const Pr
   if (disputed.empty()) return std::nullopt;
   constexpr std::size_t page = 64;
   for (auto timers = txn.timers(page); !timers.empty(); timers = txn.timers(page, timers.back().id)) {
-    for (const detail::Timer& timer : timers) {
+    for (const ReadTxn::Timer& timer : timers) {
       const auto at = disputed.find(timer.command);
       if (at == disputed.end()) continue;
       const std::vector<std::string_view> args(timer.args.begin(), timer.args.end());

@@ -13,7 +13,6 @@ namespace flotilla::state {
 namespace {
 
 constexpr std::uint32_t checkpoint_magic = 0x50435446;  // "FTCP"
-// Only a copy needs the newer version. So older programs can open a database that was closed.
 constexpr std::uint32_t version_in_place = 1;
 constexpr std::uint32_t version_with_copy = 2;
 constexpr std::size_t crc_bytes = 4;

@@ -33,7 +33,7 @@ Span retry_period_for(const Error& error) {
 
 class MigrationDriver {
  public:
-  MigrationDriver(const MigrationTarget& database, const detail::MigrateOptions& options)
+  MigrationDriver(const MigrationTarget& database, const model::MigrateOptions& options)
       : database_(database), options_(options) {}
 
   Result<void> run() {
@@ -100,7 +100,7 @@ class MigrationDriver {
   }
 
   const MigrationTarget& database_;
-  const detail::MigrateOptions& options_;
+  const model::MigrateOptions& options_;
   const Span begun_ = database_.now();
   Span progressed_ = begun_;
   Span reported_ = begun_;
@@ -117,7 +117,7 @@ MigrationTarget MigrationTarget::in_real_time(decltype(status) status, decltype(
           [](Span span) { std::this_thread::sleep_for(span); }};
 }
 
-Result<void> migrate(const MigrationTarget& database, const detail::MigrateOptions& options) {
+Result<void> migrate(const MigrationTarget& database, const model::MigrateOptions& options) {
   return MigrationDriver(database, options).run();
 }
 

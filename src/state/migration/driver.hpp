@@ -20,6 +20,6 @@ struct MigrationTarget {
   static MigrationTarget in_real_time(decltype(status) status, decltype(call) call);
 };
 
-[[nodiscard]] Result<void> migrate(const MigrationTarget& database, const detail::MigrateOptions& options);
+[[nodiscard]] Result<void> migrate(const MigrationTarget& database, const model::MigrateOptions& options);
 
 }  // namespace flotilla::state

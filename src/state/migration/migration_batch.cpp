@@ -163,7 +163,7 @@ class MigrationBatch {
   }
 
   void apply_rule() {
-    const bool counts = are_voters_upgraded() && table_.rule(step_.name)->kind != RuleKind::total;
+    const bool counts = running_rules().keeps_failed_rules && table_.rule(step_.name)->kind != RuleKind::total;
     const bool is_done = counts ? count_offenders()
                                 : scan([&](std::string_view key, std::string_view row) { apply_rules_to(key, row); });
     if (is_done || table_.failure) end_rule_step(txn_, name_, table_);
@@ -288,7 +288,7 @@ class MigrationBatch {
       call_user_function(key, "cannot be moved", [&] {
         try {
           copy.write(key, row);
-        } catch (const detail::Rejected& refused) {
+        } catch (const model::Rejected& refused) {
           fail_at(key, fmt::format("cannot be moved: {}", refused.what()));
         }
       });

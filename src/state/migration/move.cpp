@@ -62,7 +62,7 @@ void end_move(WriteTxn& txn, const std::string& name, StoredTable& table) {
   hand_over_rules(name, table, step.name);
   discard(txn, name, table);
   step.phase = RunningStep::Phase::complete;
-  table = are_voters_upgraded()
+  table = running_rules().remembers_moves
               ? StoredTable::moved(step.name, converts_keys(running_program(), name) ? table.key_type : "")
               : StoredTable{.phase = StoredTable::Phase::dropped};
   table.step = step;

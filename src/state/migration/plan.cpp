@@ -26,8 +26,7 @@ const StoredTable* stored_in(const Catalog& catalog, std::string_view name) {
 
 class Plan {
  public:
-  Plan(const Catalog& catalog, bool records_meanings, bool are_upgraded)
-      : catalog_(catalog), records_meanings_(records_meanings), are_upgraded_(are_upgraded) {
+  Plan(const Catalog& catalog, bool records_meanings) : catalog_(catalog), records_meanings_(records_meanings) {
     if (!catalog.schema) return;
     for (const auto& [name, known] : catalog.schema->tables()) {
       const auto& step = known->stored.step;
@@ -110,11 +109,11 @@ class Plan {
           stored->failure && stored->failure->kind == StepKind::recheck && stored->failure->name == rule.name;
       const bool is_wrong = has_failed || added->phase == StoredRule::Phase::spoiled ||
                             catalog_.schema->find(table.name)->doubt_about(*added) ||
-                            (are_upgraded_ && catalog_.schema->findings().has_rule(table.name, rule.name));
+                            catalog_.schema->findings().has_rule(table.name, rule.name);
       const bool is_in_way = converts_keys(program, table.name) || converts_keys(program, added->target);
       if (!rule.is_dropped && !table.is_dropped) {
         if (is_wrong && !added->is_unproven()) add(StepKind::recheck, table.name, rule.name);
-      } else if (is_wrong || (is_in_way && (!are_upgraded_ || successors_of(program, table.name, *added).empty()))) {
+      } else if (is_wrong || (is_in_way && successors_of(program, table.name, *added).empty())) {
         add(StepKind::drop_rule, table.name, rule.name);
         dropped_early_.push_back(added);
       }
@@ -165,7 +164,7 @@ class Plan {
     if (index.phase != StoredIndex::Phase::ready)
       return !known.stored.step;  // a running step may still finish or remove it
     const auto& failure = known.stored.failure;
-    if (are_upgraded_ && catalog_.schema->findings().has_index(table, index.name)) return true;
+    if (catalog_.schema->findings().has_index(table, index.name)) return true;
     return known.doubt_about(index) || (failure && failure->kind == StepKind::rebuild && failure->name == index.name);
   }
   void add_record(const detail::TableDeclaration& table) {
@@ -202,22 +201,21 @@ class Plan {
 
   const Catalog& catalog_;
   const bool records_meanings_;
-  const bool are_upgraded_;
   std::vector<Status::Step> steps_;
   std::vector<const StoredRule*> dropped_early_;
 };
 
 }  // namespace
 
-std::vector<Status::Step> plan_steps(const detail::Declarations& program, const Catalog& catalog, bool records_meanings,
-                                     bool are_upgraded) {
-  Plan plan(catalog, records_meanings, are_upgraded);
+std::vector<Status::Step> plan_steps(const detail::Declarations& program, const Catalog& catalog,
+                                     bool records_meanings) {
+  Plan plan(catalog, records_meanings);
   for (const auto& [name, table] : program.tables) plan.add_retyping(*table);
   for (const auto& [name, table] : program.tables) plan.add_urgent_rules(program, *table);
   // Tables with replaced references get their new keys last, because cascades may wait from then until the successors
   // are proven.
   const auto is_late = [&](const detail::TableDeclaration& table) {
-    if (!are_upgraded || !table.was || !table.was->new_key || !catalog.schema) return false;
+    if (!table.was || !table.was->new_key || !catalog.schema) return false;
     const auto is_replaced = [](const auto& rule) { return rule.is_dropped && rule.kind == RuleKind::reference; };
     return !catalog.schema->referrers(table.was->name).empty() || std::ranges::any_of(table.rules, is_replaced);
   };
@@ -239,8 +237,8 @@ std::vector<Status::Step> plan_steps(const detail::Declarations& program, const 
   return plan.take();
 }
 
-std::optional<std::string> first_unmet(const std::vector<detail::Needs>& needs, const Catalog& catalog) {
-  for (const detail::Needs& one : needs) {
+std::optional<std::string> first_unmet(const std::vector<model::Needs>& needs, const Catalog& catalog) {
+  for (const model::Needs& one : needs) {
     const bool has_final_name = one.was.empty() || has_moved(catalog.schema.get(), one.was, one.table);
     const std::string& table = has_final_name ? one.table : one.was;
     const StoredTable* const stored = stored_in(catalog, table);
@@ -262,9 +260,9 @@ std::optional<std::string> first_unmet(const std::vector<detail::Needs>& needs, 
 
 }  // namespace flotilla::state
 
-void flotilla::detail::Needs::guard(QueryFn& query) const {
+void flotilla::model::Needs::guard(QueryFn& query) const {
   query = [needs = std::vector{*this}, run = std::move(query)](const ReadTxn& txn, const Args& args) {
-    if (const auto unmet = state::first_unmet(needs, ReadTxnState::of(txn).catalog()))
+    if (const auto unmet = state::first_unmet(needs, detail::ReadTxnState::of(txn).catalog()))
       throw state::not_ready_error(needs[0].table, {}, fmt::format("the query needs {}. Call DB::migrate()", *unmet));
     return run(txn, args);
   };

@@ -34,7 +34,7 @@ void end_rule_step(WriteTxn& txn, const std::string& name, StoredTable& table) {
     rule.phase = table.failure ? StoredRule::Phase::spoiled : StoredRule::Phase::ready;
   table.set_rule(rule);
   if (table.failure) {
-    if (step.kind == StepKind::rule && !(rule.is_unproven() && are_voters_upgraded()))
+    if (step.kind == StepKind::rule && !(rule.is_unproven() && running_rules().keeps_failed_rules))
       drop_rule(txn, name, table, rule.name);
     return table.step.reset();
   }

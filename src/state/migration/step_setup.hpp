@@ -29,8 +29,7 @@ struct StepRequest {
   bool only_continues = false;  ///< the caller's program does not declare the step, so it may only resume it
 };
 
-/// What the command of release 1.2 adds to a StepRequest. These fields could not go into StepRequest itself: a member
-/// of release 1.1 would fail such an entry and diverge, whereas it leaves an unknown command unapplied.
+/// The rest of what a step stores.
 struct StepDetails {
   std::string key_meaning;
   std::string row_meaning;
@@ -39,14 +38,15 @@ struct StepDetails {
   std::set<std::string> sequences;
   bool is_log_structured = false;
   std::optional<StoredRule> rule = {};
-  std::optional<Retyping> retyping = {};  ///< only if all members run release 1.3 or a later one
-  /// Of the references to a table that moves to other keys. Release 1.2 cannot decode this.
+  std::optional<Retyping> retyping = {};
+  /// Of the references to a table that moves to other keys.
   std::optional<Successors> successors = {};
+  std::optional<bool> is_adaptive = {};  ///< true, or missing; see model::Pace
 };
 
 /// Puts the step into `table`, which the caller then stores. Returns false if the step is not needed, or not yet
 /// possible. If the same step already runs, it returns true and changes nothing. A step without work leaves
-/// `table.step` empty. `details` is nullptr for the commands of release 1.1. Runs in a command.
+/// `table.step` empty. `details` is nullptr without EntryRules::has_step_details. Runs in a command.
 [[nodiscard]] Result<bool> set_up_step(WriteTxn& txn, const StepRequest& request, const StepDetails* details,
                                        StoredTable& table);
 

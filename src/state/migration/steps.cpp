@@ -37,7 +37,7 @@ constexpr std::string_view batch_action = "piece";
 constexpr std::string_view retire_action = "retire";
 constexpr std::string_view findings_action = "found";
 
-/// Whether the step is building an index with sorted runs, which release 1.1 does not know.
+/// Whether the step is building an index with sorted runs.
 bool writes_runs(const std::string& name, const StoredTable& table) {
   if (!table.step || table.step->kind != StepKind::index || table.step->phase != RunningStep::Phase::working)
     return false;
@@ -98,7 +98,8 @@ Result<Bytes> begin_step(WriteTxn& txn, const StepRequest& request, const StepDe
   if (is_new && details != nullptr && request.kind == StepKind::index && !details->is_log_structured &&
       table.step->rows_total > throttle.rows)
     SortedBuild::begin(txn, request.table, request.name);
-  if (request.rows_per_second == detail::MigrateOptions::adaptive) throttle.adaptation = Adaptation();
+  if ((details != nullptr && details->is_adaptive) || running_rules().adaptive_number == request.rows_per_second)
+    throttle.adaptation = Adaptation();
   // Only a timer ends a complete step: the leader may have appended this entry before it applied the last batch.
   if (table.step && table.step->phase != RunningStep::Phase::complete)
     run_migration_batch(txn, running_program(), throttle.table, table, throttle.rows);
@@ -106,12 +107,7 @@ Result<Bytes> begin_step(WriteTxn& txn, const StepRequest& request, const StepDe
   return Bytes();
 }
 
-Result<Bytes> run_schema_command(WriteTxn& txn, const Args& args) {
-  if (StepRequest request; args.size() == 3 && args[0] == begin_action && decode_value(args[2], request))
-    return begin_step(txn, request, nullptr);
-  Throttle throttle;
-  if (args.size() != 2 || args[0] != batch_action || !decode_value(args[1], throttle))
-    return fail(Errc::invalid_argument, "these are not the arguments of a step");
+Result<Bytes> continue_step(WriteTxn& txn, Throttle throttle) {
   StoredTable table = stored_table(throttle.table);
   // This timer is stale if its step has ended, or was begun again or replaced.
   if (!table.step || table.step->begun_by != throttle.begun_by) return Bytes();
@@ -121,16 +117,21 @@ Result<Bytes> run_schema_command(WriteTxn& txn, const Args& args) {
   return Bytes();
 }
 
-Result<Bytes> run_schema_command_1_2(WriteTxn& txn, const Args& args) {
+Result<Bytes> run_schema_command(WriteTxn& txn, const Args& args) {
+  const EntryRules& rules = running_rules();
+  if (Throttle throttle; args.size() == 2 && args[0] == batch_action && decode_value(args[1], throttle))
+    return continue_step(txn, std::move(throttle));
   if (args.size() == 3 && args[0] == retire_action)
     return detail::running_command.state->retire_later(args[1], args[2]), Bytes();
   if (LoggedFindings found;
-      args.size() == 2 && args[0] == findings_action && are_voters_upgraded() && decode_value(args[1], found))
+      args.size() == 2 && args[0] == findings_action && rules.has_findings && decode_value(args[1], found))
     return log_findings(found), Bytes();
   StepRequest request;
+  const bool begins = args.size() >= 3 && args[0] == begin_action && decode_value(args[2], request);
+  if (begins && args.size() == 3 && !rules.has_step_details) return begin_step(txn, request, nullptr);
   StepDetails details;
-  if (args.size() != 4 || args[0] != begin_action || !decode_value(args[2], request) ||
-      !decode_value(args[3], details) || (details.successors && !are_voters_upgraded()))
+  if (!begins || args.size() != 4 || !decode_value(args[3], details) ||
+      (details.successors && !rules.replaces_references))
     return fail(Errc::invalid_argument, "these are not the arguments of a step");
   if (!is_about_sequences(request)) return begin_step(txn, request, &details);
   SchemaNotes notes = stored_notes();
@@ -232,7 +233,7 @@ Result<void> check_drop(const Commands& commands, const Status::Step& drop) {
     const Commands::Versions& versions = commands.all().at(command);
     const auto newest = needs.find(versions.rbegin()->first);
     if (versions.size() < 2 || newest == needs.end()) continue;
-    for (const detail::Needs& one : newest->second) {
+    for (const model::Needs& one : newest->second) {
       if (one.table != drop.table || (!drop.name.empty() && std::ranges::count(one.steps, drop.name) == 0)) continue;
       return fail(
           Errc::command_failed,
@@ -246,23 +247,24 @@ Result<void> check_drop(const Commands& commands, const Status::Step& drop) {
 
 }  // namespace
 
-StepCall step_call(const Status::Step& step, std::uint32_t rows_per_second) {
+StepCall step_call(const Status::Step& step, model::Pace pace) {
   return {only_removes(step.kind) ? schema_removal_command : schema_command,
-          {encode_value(std::tuple(step.kind, step.table, step.name, rows_per_second))}};
+          {encode_value(
+              std::tuple(step.kind, step.table, step.name, static_cast<std::uint32_t>(pace), pace.is_adaptive()))}};
 }
 
 StepCall retire_call(std::string_view table, std::string_view index) {
-  return {schema_command_1_2, {std::string(retire_action), std::string(table), std::string(index)}};
+  return {schema_command, {std::string(retire_action), std::string(table), std::string(index)}};
 }
 
 StepCall findings_call(const LoggedFindings& found) {
-  return {schema_command_1_2, {std::string(findings_action), encode_value(found)}};
+  return {schema_command, {std::string(findings_action), encode_value(found)}};
 }
 
 Result<StepCall> complete_step_call(const Commands& commands, const Catalog& catalog,
-                                    std::span<const std::string_view> args, bool all_run_1_2, bool all_run_1_3) {
+                                    std::span<const std::string_view> args) {
   const detail::Declarations& program = detail::Declarations::of(commands);
-  std::tuple<StepKind, std::string, std::string, std::uint32_t> call;
+  std::tuple<StepKind, std::string, std::string, std::uint32_t, bool> call;
   if (args.size() != 1 || !decode_value(args[0], call) || std::get<3>(call) == 0)
     return fail(Errc::invalid_argument, "a step needs at least 1 row per second, and only DB::migrate() begins one");
   StepRequest request{std::get<0>(call), std::get<1>(call), std::get<2>(call), std::get<3>(call)};
@@ -287,35 +289,21 @@ Result<StepCall> complete_step_call(const Commands& commands, const Catalog& cat
     }
   }
   StepDetails details = details_of(program, request);
+  if (std::get<4>(call)) details.is_adaptive = true;
   if (request.kind == StepKind::record && stored != nullptr && table != nullptr &&
-      needs_retyping(*table, *catalog.schema)) {
-    if (all_run_1_3) {
-      details.retyping = retyping_of(*table, *stored);
-    } else if (has_other_types(*table, *stored)) {
-      return fail(Errc::unknown_command, "this step needs release 1.3 on all members. Upgrade them, and migrate again");
-    }
-  }
-  if (request.kind == StepKind::move && all_run_1_3 && stored != nullptr && !stored->is_moving())
+      needs_retyping(*table, *catalog.schema))
+    details.retyping = retyping_of(*table, *stored);
+  if (request.kind == StepKind::move && stored != nullptr && !stored->is_moving())
     details.successors = successors_for_move(program, *catalog.schema, request.table);
-  StepCall entry{only_removes(request.kind) ? schema_removal_command : schema_command,
-                 {std::string(begin_action), fingerprint_of(program), encode_value(request)}};
-  // The command of release 1.1 is used if it can express the step and some member still needs it, or if the details
-  // would add nothing.
-  const bool uses_details = request.kind == StepKind::record || request.kind == StepKind::layout;
-  const bool needs_details =
-      request.kind > StepKind::drop_table || is_about_sequences(request) || (uses_details && !details.moves_to.empty());
-  if (needs_details || details.is_log_structured ||
-      ((uses_details || request.kind == StepKind::index) && all_run_1_2)) {
-    entry.command = schema_command_1_2;
-    entry.args.push_back(encode_value(details));
-  }
-  return entry;
+  return StepCall{only_removes(request.kind) ? schema_removal_command : schema_command,
+                  {std::string(begin_action), fingerprint_of(program), encode_value(request), encode_value(details)}};
 }
 
 std::optional<std::string> step_entry_text(std::string_view command, std::span<const std::string_view> args) {
   if (!is_schema_command(command)) return std::nullopt;
   if (StepRequest request; program_of_step(args) && decode_value(args[2], request)) {
-    const bool is_default = request.rows_per_second == detail::MigrateOptions::adaptive;
+    StepDetails details;
+    const bool is_default = args.size() > 3 && decode_value(args[3], details) && details.is_adaptive;
     return fmt::format("begin to {}, at {}", Status::Step{request.kind, request.table, request.name}.description(),
                        is_default ? "the default pace" : fmt::format("{} rows per second", request.rows_per_second));
   }
@@ -331,17 +319,10 @@ std::optional<std::string_view> program_of_step(std::span<const std::string_view
   return args.size() >= 3 && args[0] == begin_action ? std::optional(args[1]) : std::nullopt;
 }
 
-bool lacks_details(std::span<const std::string_view> args) {
-  StepRequest request;
-  return args.size() == 3 && args[0] == begin_action && decode_value(args[2], request) &&
-         (request.kind == StepKind::record || request.kind == StepKind::layout || request.kind == StepKind::index);
-}
-
 }  // namespace flotilla::state
 
 void flotilla::detail::TableDeclaration::add_to(Commands& commands) && {
   if (was) add_table(Declarations::to_change(commands), std::make_shared<const TableDeclaration>(origin_of(*this)));
-  commands.add(std::string(schema_command_1_2), 1, state::run_schema_command_1_2);
   add_table(Declarations::to_change(commands), std::make_shared<const TableDeclaration>(std::move(*this)));
   commands.add(std::string(schema_command), 1, state::run_schema_command);
   commands.add_removing(std::string(schema_removal_command), state::run_schema_command);

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "flotilla/db.hpp"
 #include "flotilla/detail/declaration.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/status.hpp"
@@ -26,7 +27,7 @@ struct StepCall {
   std::string_view command;
   std::vector<std::string> args;
 };
-StepCall step_call(const Status::Step& step, std::uint32_t rows_per_second);
+StepCall step_call(const Status::Step& step, model::Pace pace);
 /// The result of such a call if it has begun nothing, because its table has another step.
 inline constexpr std::string_view table_is_busy = "busy";
 /// Returns the call that a leader appends to take an index out of use.
@@ -35,13 +36,9 @@ StepCall retire_call(std::string_view table, std::string_view index);
 StepCall findings_call(const LoggedFindings& found);
 
 /// Returns the call that goes into the log for the arguments of a StepCall. It has everything that the step stores,
-/// because a program that replays the entry may have other names for its fields. `all_run_1_2`: no member runs release
-/// 1.1 or an earlier one, and likewise for `all_run_1_3`. Errors: invalid_argument, unknown_command, command_failed.
+/// because a program that replays the entry may have other names for its fields. Errors: invalid_argument, unknown_command, command_failed.
 Result<StepCall> complete_step_call(const Commands& commands, const Catalog& catalog,
-                                    std::span<const std::string_view> args, bool all_run_1_2, bool all_run_1_3 = false);
-/// Whether these arguments of an entry begin a step without the StepDetails that it would have if `all_run_1_2` were
-/// true.
-bool lacks_details(std::span<const std::string_view> args);
+                                    std::span<const std::string_view> args);
 
 /// If these arguments of an entry begin a step, returns the fingerprint of the program that has made them.
 std::optional<std::string_view> program_of_step(std::span<const std::string_view> args);

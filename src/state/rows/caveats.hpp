@@ -3,7 +3,7 @@
 // While the voters' programs differ, a command can store a number that only the newer program knows to be cut off. The
 // row of its request must be the same on all members, because it decides the digest of a retry. So a member keeps its
 // caveat in a row of its own, which changes only what this member answers. The others learn of it from the
-// LoggedFindings, once all run release 1.3.
+// LoggedFindings.
 //
 // Thread: apply.
 #pragma once

@@ -22,11 +22,8 @@ namespace flotilla::state {
 
 class StoredSchema;
 
+/// The format until the first session is applied. Earlier releases have also written 6 and 7 (FORMAT.md#the-database).
 inline constexpr std::uint32_t format_version = 5;
-/// The format of a database that has a stored schema. Programs that would bypass the schema cannot open it.
-inline constexpr std::uint32_t schema_format_version = 6;
-/// The format for as long as a step runs that release 1.1 would get wrong.
-inline constexpr std::uint32_t newer_step_format_version = 7;
 /// The format of a database that has a request index. It includes all of the others.
 inline constexpr std::uint32_t request_index_format_version = 8;
 
@@ -35,7 +32,6 @@ inline constexpr std::string_view applied_key = "applied";
 inline constexpr std::string_view configuration_key = "configuration";
 inline constexpr std::string_view versions_key = "versions";
 inline constexpr std::string_view decided_key = "decided";
-inline constexpr std::string_view new_database_key = "new database";
 inline constexpr std::string_view request_index_key = "request index";
 inline constexpr std::string_view table_prefix = "table/";
 inline constexpr std::string_view session_prefix = "session/";

@@ -56,7 +56,7 @@ int first_due(const Rows& rows, std::uint64_t& time) {
   return 0;
 }
 
-int list_timers(const Rows& rows, std::size_t count_max, std::string_view after, std::vector<detail::Timer>& timers) {
+int list_timers(const Rows& rows, std::size_t count_max, std::string_view after, std::vector<ReadTxn::Timer>& timers) {
   return each_timer(rows, timer_key(after.substr(0, timer_key_bytes)), [&](const StoredRow& row) {
     if (timers.size() == count_max) return false;
     const std::string_view id = row.key.substr(timer_prefix.size());

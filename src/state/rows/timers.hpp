@@ -31,7 +31,7 @@ bool is_sound_timer(std::string_view key, std::string_view value);
 int first_due(const Rows& rows, std::uint64_t& time);
 
 /// See ReadTxn::timers(). Leaves out those of the stored schema's steps. Returns LMDB's code.
-int list_timers(const Rows& rows, std::size_t count_max, std::string_view after, std::vector<detail::Timer>& timers);
+int list_timers(const Rows& rows, std::size_t count_max, std::string_view after, std::vector<ReadTxn::Timer>& timers);
 
 struct DueTimers {
   std::vector<SharedBytes> commands;  ///< the payloads of entries that run them, in order

@@ -44,7 +44,7 @@ std::vector<Bytes> rule_keys_of(const detail::RuleDeclaration& rule, std::string
   return rule_keys;
 }
 
-detail::Rejected TableRule::error(std::string_view key, std::string_view rule_key) const {
+model::Rejected TableRule::error(std::string_view key, std::string_view rule_key) const {
   const std::string row = key_text(table.key_type, key);
   if (rule.kind == RuleKind::check) return violated_error(name, rule.name, row);
   if (rule.kind == RuleKind::reference)
@@ -59,7 +59,7 @@ bool TableRule::allows(std::string_view rule_key) const {
   return rule.kind == RuleKind::total ? group_of(rule, rule_key).size() <= key_bytes_max : rule.kind != RuleKind::check;
 }
 
-std::optional<detail::Rejected> TableRule::first_violation(
+std::optional<model::Rejected> TableRule::first_violation(
     std::string_view key, std::span<const Bytes> rule_keys,
     const std::function<bool(std::string_view)>& has_target) const {
   for (const Bytes& rule_key : rule_keys) {

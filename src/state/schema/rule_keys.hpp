@@ -33,12 +33,12 @@ struct TableRule {
   const StoredRule& rule;
 
   /// Returns the error for a row whose rule key is not allowed, or has no target.
-  detail::Rejected error(std::string_view key, std::string_view rule_key) const;
+  model::Rejected error(std::string_view key, std::string_view rule_key) const;
   /// Whether a row may have this rule key. It does not look for the target of a reference.
   bool allows(std::string_view rule_key) const;
   /// Returns the error for the first rule key that is not allowed, or whose target is missing.
-  std::optional<detail::Rejected> first_violation(std::string_view key, std::span<const Bytes> rule_keys,
-                                                  const std::function<bool(std::string_view)>& has_target) const;
+  std::optional<model::Rejected> first_violation(std::string_view key, std::span<const Bytes> rule_keys,
+                                                 const std::function<bool(std::string_view)>& has_target) const;
 };
 
 __extension__ using WideSum = __int128;

@@ -20,8 +20,8 @@ const detail::Declarations& running_program() {
   return detail::Declarations::of(*detail::running_command.state->program().commands);
 }
 
-bool are_voters_upgraded() {
-  return detail::running_command.state->program().voters->are_all_upgraded();
+const EntryRules& running_rules() {
+  return detail::running_command.state->rules();
 }
 
 const StoredSchema* running_schema() {
@@ -42,7 +42,7 @@ void store_notes(const SchemaNotes& notes) {
 }
 
 void change_findings(const std::function<void(LoggedFindings&)>& change) {
-  if (!are_voters_upgraded() || running_schema() == nullptr) return;
+  if (!running_rules().has_findings || running_schema() == nullptr) return;
   LoggedFindings findings = running_schema()->findings();
   change(findings);
   if (findings == running_schema()->findings()) return;

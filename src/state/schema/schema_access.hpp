@@ -8,6 +8,7 @@
 
 #include "flotilla/detail/declaration.hpp"
 #include "flotilla/txn.hpp"
+#include "state/values/entry_rules.hpp"
 #include "state/values/stored_schema.hpp"
 
 namespace flotilla::state {
@@ -21,8 +22,7 @@ std::uint64_t schema_revision(const ReadTxn& txn);
 // ---- only in a command
 
 const detail::Declarations& running_program();
-/// See Programs::are_all_upgraded().
-bool are_voters_upgraded();
+const EntryRules& running_rules();
 /// Returns nullptr if the database has no stored schema.
 const StoredSchema* running_schema();
 // These two return a copy to change, which is empty if nothing is stored.
@@ -35,7 +35,7 @@ WriteTable table_for_step(WriteTxn& txn, std::string_view name);
 void store_table(const std::string& name, StoredTable table);
 /// Stores the notes, if they have changed. Throws after a local fault.
 void store_notes(const SchemaNotes& notes);
-/// Passes a copy of the findings to `change`, and stores it if it differs. Does nothing unless are_voters_upgraded().
+/// Passes a copy of the findings to `change`, and stores it if it differs. Does nothing without EntryRules::has_findings.
 void change_findings(const std::function<void(LoggedFindings&)>& change);
 
 }  // namespace flotilla::state

@@ -14,9 +14,8 @@
 namespace flotilla::detail {
 namespace {
 
-/// In a command, release 1.2 takes the text form of a cursor for a key, and all voters must get the same result.
 bool knows_cursor_texts() {
-  return running_command.state == nullptr || running_command.state->program().voters->are_all_upgraded();
+  return rules_in_force().has_opaque_cursors;
 }
 
 bool is_key_of(const state::StoredTable& table, std::string_view index, std::string_view key) {
@@ -26,10 +25,9 @@ bool is_key_of(const state::StoredTable& table, std::string_view index, std::str
   return !type || type->value_of_key(key);
 }
 
-/// A command may store its cursor, so it gets a plain key for as long as a voter would give it one.
 bool takes_plain_keys(const Table& rows) {
   const WriteTxnState* const command = TableAccess::command_of(rows);
-  return command != nullptr && !command->program().voters->are_all_upgraded();
+  return command != nullptr && !command->rules().has_opaque_cursors;
 }
 
 /// The table from which the rows of another one have moved. Its cursors may still be stored.
@@ -56,7 +54,7 @@ class FormerTable {
       if (!is_key_of({.key_type = std::string(old_key_type_)}, {}, *key)) return std::nullopt;
       if (const OriginDeclaration* const was = origin(); was != nullptr && was->keeps_order) return was->new_key(*key);
     }
-    throw Rejected(
+    throw model::Rejected(
         Errc::invalid_argument,
         fmt::format("this cursor is one of {}, whose rows have other keys in {}. Begin again with the first page",
                     *name_, table_.name()));
@@ -107,7 +105,7 @@ Bytes OpenTable::key_of_cursor(std::string_view cursor, std::string_view index, 
     // A plain key comes from an earlier release or a table with text keys. It must have the type of the keys.
     if (key && !is_damaged && is_key_of(known().stored, index, cursor)) return *key;
   }
-  throw Rejected::without_data(Errc::invalid_argument, cursors.refusal());
+  throw model::Rejected::without_data(Errc::invalid_argument, cursors.refusal());
 }
 
 Bytes cursor_from_caller(std::string_view next) {

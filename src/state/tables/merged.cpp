@@ -141,7 +141,7 @@ void MergedRange::continue_at(MergedRange& range, std::string_view place) {
   MergeState& merge = *range.state_;
   std::tuple<std::uint32_t, Bytes, Bytes> parts;
   if (!decode_key(place, parts) || std::get<0>(parts) != merge.listing()) {
-    throw Rejected::without_data(
+    throw model::Rejected::without_data(
         Errc::invalid_argument,
         fmt::format("this cursor is not one of by_any() on {}.{} in this direction. Begin again with the first page",
                     merge.table, merge.name));

@@ -80,11 +80,11 @@ OpenTable::OpenTable(const Table& rows, const Opener& opener) : rows_(rows), nam
   if (command != nullptr) state::require_same_writes(*command, name_, known == nullptr ? nullptr : &known->stored);
   if (known == nullptr || !known->stored.is_guarded()) {
     if (command != nullptr && state::find_table(Declarations::of(*command->program().commands), name_) == nullptr)
-      throw Rejected(Errc::invalid_argument,
-                     fmt::format("the table {} is not registered: pass it to Commands::add()", name_));
+      throw model::Rejected(Errc::invalid_argument,
+                            fmt::format("the table {} is not registered: pass it to Commands::add()", name_));
     // An index of this name must not be written as if it were a table.
     if (schema != nullptr && schema->owner_of(name_) != nullptr)
-      throw Rejected(Errc::invalid_argument, fmt::format("the name {} belongs to an index", name_));
+      throw model::Rejected(Errc::invalid_argument, fmt::format("the name {} belongs to an index", name_));
     return;
   }
   const StoredTable& stored = known->stored;
@@ -97,7 +97,7 @@ OpenTable::OpenTable(const Table& rows, const Opener& opener) : rows_(rows), nam
       // Until its step, a reader sees an empty table with a new type like one that is not recorded yet.
       if (command == nullptr && !is_origin_ && rows_.empty() && state::has_other_types(declared, stored)) return;
       if (command != nullptr) state::require_stored_types(*command, name_, stored);
-      throw Rejected(Errc::invalid_argument, "this declaration does not fit the stored schema: " + *problem);
+      throw model::Rejected(Errc::invalid_argument, "this declaration does not fit the stored schema: " + *problem);
     }
     known->accepted.store(opener.fingerprint, std::memory_order_relaxed);
   }
@@ -117,7 +117,7 @@ bool OpenTable::is_found_wrong(bool is_rule, std::string_view name) const {
   const state::LoggedFindings& findings = TableAccess::state_of(rows_).catalog().schema->findings();
   if (!(is_rule ? findings.has_rule(name_, name) : findings.has_index(name_, name))) return false;
   const WriteTxnState* const command = TableAccess::command_of(rows_);
-  return command == nullptr || command->program().voters->are_all_upgraded();
+  return command == nullptr || command->rules().has_findings;
 }
 
 bool OpenTable::is_ready(std::string_view index) const {
@@ -260,17 +260,15 @@ void OpenTable::lacks_entry(std::size_t index, std::string_view key) const {
   const std::string& name = known_->stored.indexes[index].name;
   *known_->doubts[index] = true;
   if (command.catalog().schema->notes().comparisons.contains(name_) ||
-      (command.is_strict() && voters.all_drop(name_, name)))
+      (command.rules().is_strict && voters.all_drop(name_, name)))
     return command.retire_later(name_, name);
   if (voters.own().dropped.contains({std::string(name_), name}) && !voters.all_drop(name_, name))
     command.refuse_entry(fmt::format("needs the index {}.{}, for which this program computes other keys", name_, name));
   command.came_too_early();
   const std::string problem = fmt::format("the index {}.{} lacks the key that this program computes for the row {}",
                                           name_, name, state::key_text(known_->stored.key_type, key));
-  // Members store this error, so an entry that an older release could log must keep the old one. Only strict calls are
-  // newer.
   command.set_misuse(
-      command.is_strict()
+      command.rules().is_strict
           ? state::not_ready_error(name_, name, problem + ". DB::migrate() builds it again").error()
           : Error(Errc::command_failed, problem + ". To change an index, give it a new name, and drop the old one"));
 }
@@ -311,7 +309,7 @@ void OpenTable::report_loss(std::string_view key, std::string_view row, std::str
 Bytes stored_text_key(Bytes key) {
   if (key.empty()) return Bytes(empty_text_key);
   if (key == empty_text_key)
-    throw Rejected(Errc::invalid_argument, R"(the text "\x00" cannot be a key of a declared table)");
+    throw model::Rejected(Errc::invalid_argument, R"(the text "\x00" cannot be a key of a declared table)");
   return key;
 }
 

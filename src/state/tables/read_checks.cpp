@@ -123,7 +123,7 @@ bool are_valid(std::span<const detail::ReadCheck> checks) {
          });
 }
 
-Result<void> compare(detail::Reader txn, const StoredSchema* schema, Index index,
+Result<void> compare(model::Reader txn, const StoredSchema* schema, Index index,
                      std::span<const detail::ReadCheck> checks,
                      const std::function<Result<void>(std::string_view)>& may_read) {
   std::optional<Table> table;

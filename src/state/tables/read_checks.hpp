@@ -34,7 +34,7 @@ std::string keys_text(const StoredSchema* schema, const detail::ReadCheck& check
 bool are_valid(std::span<const detail::ReadCheck> checks);
 /// Fails with a Conflict at the first check that does not hold in `txn`, which is at `index`. It asks `may_read` before it reads a
 /// table, because a client could otherwise guess rows with checks of its own. Requires: are_valid().
-Result<void> compare(detail::Reader txn, const StoredSchema* schema, Index index,
+Result<void> compare(model::Reader txn, const StoredSchema* schema, Index index,
                      std::span<const detail::ReadCheck> checks,
                      const std::function<Result<void>(std::string_view table)>& may_read);
 Error schema_conflict(std::string_view table, Index index);

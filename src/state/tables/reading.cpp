@@ -93,7 +93,7 @@ Bytes Reading::rights(const ReadTxn& txn) {
 
 Result<void> Reading::may_read(const ReadTxn& txn, std::string_view table) {
   if (txn.caller().empty()) return {};
-  return state::permit(txn.caller(), rights_of_reader(txn), {Permission::Kind::read, table},
+  return state::permit(txn.caller(), rights_of_reader(txn), {model::Permission::Kind::read, table},
                        ReadTxnState::of(txn).catalog().schema.get());
 }
 

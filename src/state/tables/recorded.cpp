@@ -42,7 +42,7 @@ std::vector<std::string> flotilla::detail::SchemaRows::of(const ReadTxn& txn, st
       if (other->stored.is_moving() && other->stored.step->name == name) shown.step = other->stored.step;
     }
     rows.push_back(name);
-    rows.push_back(encode_for_clients(std::move(shown)));
+    rows.push_back(encode(shown));
   }
   return rows;
 }
@@ -98,7 +98,7 @@ std::string_view StoredRange::row_key(std::string_view key, std::string_view val
 RecordedTable::RecordedTable(std::shared_ptr<const Parts> parts) : parts_(std::move(parts)) {}
 
 Result<RecordedTable> RecordedTable::make(std::string name, std::string_view stored) {
-  auto table = state::decode_for_clients(stored);
+  auto table = state::decode_stored_table(stored);
   state::ShownTypes types = table ? state::ShownTypes::in(*table) : state::ShownTypes();
   auto key = state::TypeTree::parse(types.key);
   auto row = state::TypeTree::parse(types.row);

@@ -28,9 +28,8 @@ RemovedRows sizes_of_recorded_tables(WriteTxn& txn) {
 }  // namespace
 
 Result<Bytes> run_removal(WriteTxn& txn, const Args& args, const std::function<bool()>& remove) {
-  const bool counts = running_command.state->program().voters->are_all_upgraded();
-  const bool is_dry_run = args.size() == 2 && args[1] == dry_run_argument;
-  if (is_dry_run && !counts) return fail(Errc::invalid_argument, "a dry run needs release 1.3 on all voters");
+  const bool counts = rules_in_force().counts_removed_rows;
+  const bool is_dry_run = counts && args.size() == 2 && args[1] == dry_run_argument;
   if (args.size() != 1 && !is_dry_run) return fail(Errc::invalid_argument, "use `flotilla del`");
   RemovedRows removed = counts ? sizes_of_recorded_tables(txn) : RemovedRows();
   if (!remove()) return Bytes(1, '\0');

@@ -77,16 +77,17 @@ RowSlots::RowSlots(const OpenTable& table, std::string key_type, std::vector<Byt
 
 std::size_t RowSlots::slot_of(std::string_view key) const {
   if (const std::size_t bucket = buckets_[bucket_of(key)]; bucket != 0) return bucket - 1;
-  throw Rejected(Errc::invalid_argument,
-                 fmt::format("the row {} of {} is not among the keys that update_many() was given",
-                             state::key_text(key_type_, key), table_.name()));
+  throw model::Rejected(Errc::invalid_argument,
+                        fmt::format("the row {} of {} is not among the keys that update_many() was given",
+                                    state::key_text(key_type_, key), table_.name()));
 }
 
 void RowSlots::require_unchanged(const Row& row) const {
   if (table_.rows().contains(row.key, row.bytes)) return;
-  throw Rejected(Errc::invalid_argument, fmt::format("the row {} of {} was written, or removed by a cascade, while "
-                                                     "update_many() had a copy of it. Change only that copy",
-                                                     state::key_text(key_type_, row.key), table_.name()));
+  throw model::Rejected(Errc::invalid_argument,
+                        fmt::format("the row {} of {} was written, or removed by a cascade, while "
+                                    "update_many() had a copy of it. Change only that copy",
+                                    state::key_text(key_type_, row.key), table_.name()));
 }
 
 void RowSlots::store_all(const std::function<void(const Row&)>& store) const {
@@ -98,7 +99,7 @@ void RowSlots::store_all(const std::function<void(const Row&)>& store) const {
       store(row);
     }
     claims.settle();
-  } catch (const Rejected&) {
+  } catch (const model::Rejected&) {
     // Only some rows are stored, so the command must fail even if it catches this. The exception keeps its typed error.
     state::DeferredReferences::of_command().interruption = std::current_exception();
     throw;

@@ -19,7 +19,7 @@ namespace {
 const TableDeclaration& registered_table(std::string_view name) {
   const TableDeclaration* const table = state::find_table(state::running_program(), name);
   if (table != nullptr && !table->formats.empty()) return *table;
-  throw Rejected(Errc::invalid_argument, fmt::format("the table {} is not registered", in_quotes(name)));
+  throw model::Rejected(Errc::invalid_argument, fmt::format("the table {} is not registered", in_quotes(name)));
 }
 
 std::size_t format_with(const TableDeclaration& table, std::uint32_t tag) {

@@ -36,8 +36,9 @@ void OpenTable::read_total(std::string_view total, std::string_view value, std::
   for (std::size_t at = 0; at < sums.size(); ++at) {
     numbers[at] = static_cast<std::int64_t>(sums[at]);
     if (numbers[at] == sums[at]) continue;
-    throw Rejected(Errc::command_failed, fmt::format("a sum of the total {}.{} is {}, which does not fit into 64 bits",
-                                                     name_, total, sums[at]));
+    throw model::Rejected(
+        Errc::command_failed,
+        fmt::format("a sum of the total {}.{} is {}, which does not fit into 64 bits", name_, total, sums[at]));
   }
 }
 

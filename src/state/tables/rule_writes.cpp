@@ -42,7 +42,7 @@ class Cascade {
   /// Fails the command before any row is removed if it would exceed command_write_bytes_max anyway.
   void check_size() const {
     const detail::WriteTxnState& command = *detail::running_command.state;
-    if (rows_ < measured_cascade_rows || !command.program().voters->are_all_upgraded()) return;
+    if (rows_ < measured_cascade_rows || !command.rules().limits_cascades) return;
     std::size_t bytes = command.counted_bytes();
     for (const auto& [name, reached] : tables_) {
       const RuleEnforcer writes(reached.table);
@@ -83,7 +83,7 @@ class Cascade {
                                   first_.table.name(), bound, rows_, fmt::join(counts, ", ")));
     detail::running_command.state->set_misuse(
         error);  // as if it had written too much, it fails even if it catches this
-    throw detail::Rejected(error.errc(), error.message());
+    throw model::Rejected(error.errc(), error.message());
   }
 
   Reached& reach(const detail::OpenTable& table) {
@@ -113,8 +113,7 @@ class Cascade {
     }
   }
 
-  const std::size_t rows_max_ =
-      detail::running_command.state->program().voters->are_all_upgraded() ? cascade_rows_max : SIZE_MAX;
+  const std::size_t rows_max_ = detail::rules_in_force().limits_cascades ? cascade_rows_max : SIZE_MAX;
   std::size_t rows_ = 0;  ///< in all of tables_
   const std::string_view cleared_;
   std::map<std::string_view, Reached> tables_;

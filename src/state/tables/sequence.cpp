@@ -48,7 +48,7 @@ std::int64_t next_of_sequence(WriteTable sequences, std::string_view name, std::
   const std::int64_t last = last_of_sequence(sequences, name), used = std::max(last, highest);
   if (last == 0) warn_if_renamed(sequences, name);
   if (used >= largest)
-    throw detail::Rejected(Errc::command_failed, fmt::format("the sequence {} has no number left", name));
+    throw model::Rejected(Errc::command_failed, fmt::format("the sequence {} has no number left", name));
   sequences.put(name, encode_value(used + 1));
   return used + 1;
 }

@@ -114,11 +114,9 @@ namespace flotilla {
 
 std::optional<Result<Bytes>> detail::run_staged_import(WriteTxn& txn, const Args& args, std::string_view table,
                                                        unsigned version) {
-  // An ordinary call has an odd number of arguments, so earlier releases refuse this one with the same code.
+  // An ordinary call has an odd number of arguments.
   constexpr std::size_t argument_count = 6;
-  if (args.size() != argument_count) return std::nullopt;
-  if (!running_command.state->program().voters->are_all_upgraded())
-    return Result<Bytes>(fail(Errc::invalid_argument, "rows in a cycle need release 1.3 on all voters"));
+  if (args.size() != argument_count || !rules_in_force().stages_imports) return std::nullopt;
   state::StagedImport staged(txn, args);
   if (args[4] == state::stage_action) return staged.stage(table, version);
   if (args[4] == state::commit_action) return staged.commit();

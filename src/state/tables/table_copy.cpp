@@ -30,7 +30,7 @@ void TableCopy::write(std::string_view old_key, std::optional<std::string_view> 
   const auto& new_key = declared_.was.value().new_key;
   const Bytes key = new_key ? new_key(old_key) : Bytes(old_key);
   if (!detail::key_fits(key))
-    throw detail::Rejected(Errc::invalid_argument, fmt::format("a key of {} has {} bytes", declared_.name, key.size()));
+    throw model::Rejected(Errc::invalid_argument, fmt::format("a key of {} has {} bytes", declared_.name, key.size()));
   WriteTable copy = writable_beside(rows_, declared_.name);
   const auto pairs_of = [&](std::optional<std::string_view> one) {
     std::vector<std::pair<std::size_t, std::pair<Bytes, Bytes>>> pairs;

@@ -46,10 +46,10 @@ T value_or_throw(Result<T> done) {
   return std::move(*done);
 }
 
-std::vector<detail::Timer> list_timers(detail::TxnState& txn, MDB_dbi reserved, std::size_t count_max,
-                                       std::string_view after) {
+std::vector<ReadTxn::Timer> list_timers(detail::TxnState& txn, MDB_dbi reserved, std::size_t count_max,
+                                        std::string_view after) {
   if (txn.query() != nullptr) txn.query()->read_unreported();
-  std::vector<detail::Timer> timers;
+  std::vector<ReadTxn::Timer> timers;
   const int code = txn.fault() ? 0 : state::list_timers(state::Rows(txn.pairs(), reserved), count_max, after, timers);
   if (code != 0) txn.fault(code, "list the timers");
   return timers;
@@ -390,7 +390,7 @@ std::vector<std::string> ReadTxn::tables() const {
   return names;
 }
 
-std::vector<detail::Timer> ReadTxn::timers(std::size_t count_max, std::string_view after) const {
+std::vector<ReadTxn::Timer> ReadTxn::timers(std::size_t count_max, std::string_view after) const {
   return list_timers(state(), state().database().environment().reserved(), count_max, after);
 }
 
@@ -446,7 +446,7 @@ bool WriteTxn::cancel(std::string_view timer) {
   return value_or_throw(running_beyond_tables().cancel(timer));
 }
 
-std::vector<detail::Timer> WriteTxn::timers(std::size_t count_max, std::string_view after) const {
+std::vector<ReadTxn::Timer> WriteTxn::timers(std::size_t count_max, std::string_view after) const {
   return list_timers(running(), running().reserved(), count_max, after);
 }
 

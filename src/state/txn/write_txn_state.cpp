@@ -95,7 +95,7 @@ std::string_view WriteTxnState::keep(unsigned handle, std::string_view key, std:
   }
 }
 
-void WriteTxnState::begin_command(Term term, Index index, std::uint64_t time) {
+void WriteTxnState::begin_command(Term term, Index index, std::uint64_t time, const state::EntryRules& rules) {
   FLOTILLA_ASSERT(missing_.empty());
   FLOTILLA_ASSERT(!fault_);
   misuse_.reset();
@@ -111,14 +111,22 @@ void WriteTxnState::begin_command(Term term, Index index, std::uint64_t time) {
   written_ = {};
   written_bytes_ = 0;
   timers_ = 0;
-  follows_0_1_ = false;
   term_ = term;
   index_ = index;
   time_ = time;
-  // Other databases, and this one after a restore, have the same terms and indexes.
-  const std::uint64_t origin = Random(term.value).next() ^ time;
-  random_ = Random(Random(origin).next() ^ index.value);
+  follow(rules);
   running_command = {++commands_begun, this, &misuse_};
+}
+
+void WriteTxnState::follow(const state::EntryRules& rules) noexcept {
+  rules_ = rules;
+  // Other databases, and this one after a restore, have the same terms and indexes.
+  const std::uint64_t of_term = Random(term_.value).next();
+  random_ = Random((rules.seeds_random_with_time ? Random(of_term ^ time_).next() : of_term) ^ index_.value);
+}
+
+state::EntryRules rules_in_force() noexcept {
+  return running_command.state == nullptr ? state::EntryRules() : running_command.state->rules();
 }
 
 Result<void> WriteTxnState::act_for(const state::CallerName& caller, std::string_view command) {
@@ -130,15 +138,16 @@ Result<void> WriteTxnState::act_for(const state::CallerName& caller, std::string
   if (!token) return fail(token.error());
   caller_ = caller.name;
   spares_tokens_ = !is_tokens_command(command);
-  if (command == tokens_command_1_2) return {};  // see permit_token_change()
-  if (!caller.is_confined) return state::permit(caller_, token->rights, {Permission::Kind::command, command}, nullptr);
+  if (command == tokens_command) return {};  // see permit_token_change()
+  if (!caller.is_confined)
+    return state::permit(caller_, token->rights, {model::Permission::Kind::command, command}, nullptr);
   confinement_ = std::move(token->rights);
   return {};
 }
 
-Result<void> WriteTxnState::permit(Permission::Kind use, std::string_view table) const {
+Result<void> WriteTxnState::permit(model::Permission::Kind use, std::string_view table) const {
   if (confinement_) return state::permit(caller_, *confinement_, {use, table}, catalog_->schema.get());
-  const bool is_spared = spares_tokens_ && use == Permission::Kind::write && table == state::tokens_table;
+  const bool is_spared = spares_tokens_ && use == model::Permission::Kind::write && table == state::tokens_table;
   return is_spared ? state::permit(caller_, {}, {use, table}, nullptr) : Result<void>();
 }
 
@@ -193,7 +202,7 @@ void WriteTxnState::refuse_entry(std::string why) {
 
 Result<void> WriteTxnState::check_parameters(std::string_view command) {
   if (program_.voters == nullptr) return {};
-  if (const auto* const dispute = is_strict() ? program_.voters->dispute(command) : nullptr) {
+  if (const auto* const dispute = rules_.is_strict ? program_.voters->dispute(command) : nullptr) {
     came_too_early();
     return misused(Errc::command_failed,
                    fmt::format("a timer was not started, because between the voters' programs, {}. "
@@ -291,7 +300,7 @@ std::uint64_t WriteTxnState::random() noexcept {
 
 void WriteTxnState::count_write(std::size_t bytes) {
   written_bytes_ += bytes + write_overhead_bytes;
-  if (written_bytes_ <= command_write_bytes_max || follows_0_1_) return;
+  if (written_bytes_ <= command_write_bytes_max || !rules_.limits_writes) return;
   set_misuse({Errc::command_failed,
               fmt::format("the command wrote more than {} MiB; look for a loop that inserts ahead of itself, or divide "
                           "the work among several commands",
@@ -321,10 +330,11 @@ unsigned WriteTxnState::refuse(const Error& why) {
 }
 
 unsigned WriteTxnState::open_table(std::string_view name, TableKind kind) {
-  const bool may_write = caller_.empty() || permit(Permission::Kind::write, name);
-  if (!may_write && !permit(Permission::Kind::read, name)) return refuse(permit(Permission::Kind::write, name).error());
+  const bool may_write = caller_.empty() || permit(model::Permission::Kind::write, name);
+  if (!may_write && !permit(model::Permission::Kind::read, name))
+    return refuse(permit(model::Permission::Kind::write, name).error());
   const state::StoredSchema* const schema = catalog_->schema.get();
-  const bool has_moved = schema != nullptr && schema->moved_to(name) != nullptr && program_.voters->are_all_upgraded();
+  const bool has_moved = schema != nullptr && schema->moved_to(name) != nullptr && rules_.remembers_moves;
   const unsigned handle = open_any_table(name, kind);
   if (query() != nullptr) report_opened(handle, name);
   return handle | (may_write && !has_moved ? 0 : guarded_bit);
@@ -366,18 +376,7 @@ Result<void> WriteTxnState::store_schema(const std::string& name, state::StoredT
   if (table.failure && !table.step) failed_step_ = index_;
   auto schema = std::make_shared<state::StoredSchema>(before == nullptr ? state::StoredSchema() : *before);
   schema->set(name, std::move(table));
-  const bool is_newer = schema->needs_release_1_2();
-  int code = 0;
-  if (before == nullptr || before->needs_release_1_2() != is_newer) {
-    std::string_view format;
-    code = rows.get(state::format_key, format);
-    if (code == 0 && state::decode_format(format) < state::request_index_format_version) {
-      code = rows.put(state::format_key,
-                      state::encode_format(is_newer ? state::newer_step_format_version : state::schema_format_version));
-    }
-  }
-  if (code == 0) code = rows.put(key, row);
-  if (code != 0) return failed(code, "store the schema");
+  if (const int code = rows.put(key, row); code != 0) return failed(code, "store the schema");
   written_.add(Operation::put, 0, {key, row});
   if (effects_ != nullptr) effects_->add(state::EffectOp::Kind::schema, name, row);
   staged().schema = std::move(schema);
@@ -447,7 +446,8 @@ Result<void> WriteTxnState::check(unsigned handle, std::string_view key) {
   }
   if ((handle & guarded_bit) != 0) {
     const std::string_view name = name_of(unguarded(handle));
-    if (auto allowed = permit(Permission::Kind::write, name); !allowed) return set_misuse(allowed.error()), allowed;
+    if (auto allowed = permit(model::Permission::Kind::write, name); !allowed)
+      return set_misuse(allowed.error()), allowed;
     if (const std::string* const moved = catalog_->schema->moved_to(name))
       return misused(Errc::invalid_argument, state::moved_text(name, *moved));
     return misused(

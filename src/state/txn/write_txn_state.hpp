@@ -30,6 +30,7 @@
 #include "state/txn/txn_state.hpp"
 #include "state/values/digest.hpp"
 #include "state/values/effects.hpp"
+#include "state/values/entry_rules.hpp"
 #include "state/values/event_list.hpp"
 #include "state/values/payload.hpp"
 #include "state/values/programs.hpp"
@@ -64,25 +65,19 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   MDB_dbi reserved() const noexcept { return reserved_; }
 
   /// Begins the command of one entry, which runs on this thread.
-  void begin_command(Term term, Index index, std::uint64_t time);
+  void begin_command(Term term, Index index, std::uint64_t time, const state::EntryRules& rules);
   /// Gives the running command the rights that this caller has now. Fails if they do not include the command. The name must stay
   /// valid until the command ends.
   Result<void> act_for(const state::CallerName& caller, std::string_view command);
   std::string_view caller() const noexcept { return caller_; }
   /// Returns the rights to which the running command is confined, if it is. From then on, the command must check them itself.
   std::optional<model::Rights> take_confinement() { return std::exchange(confinement_, std::nullopt); }
-  /// Makes the rest of the running command follow the rules of 0.1.0 (FORMAT.md#entries-of-010).
-  void follow_0_1() noexcept {
-    if (!std::exchange(follows_0_1_, true)) random_ = Random(Random(term_.value).next() ^ index_.value);
-  }
-  bool follows_0_1() const noexcept { return follows_0_1_; }
-  /// The same for the rules of FORMAT.md#strict-calls.
-  void be_strict() noexcept { findings_.is_strict = true; }
-  bool is_strict() const noexcept { return findings_.is_strict; }
+  const state::EntryRules& rules() const noexcept { return rules_; }
+  /// Replaces the rules of the running command, before it has done anything.
+  void follow(const state::EntryRules& rules) noexcept;
 
   /// What the running command has found out about the schema and the programs.
   struct Findings {
-    bool is_strict = false;
     bool is_early = false;
     std::string refusal;
     std::string caveat;
@@ -194,7 +189,7 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   unsigned open_missing_table(std::string_view name, TableKind kind);
   void report_opened(unsigned handle, std::string_view name);
   /// Whether the caller lets the running command use this table.
-  Result<void> permit(Permission::Kind use, std::string_view table) const;
+  Result<void> permit(model::Permission::Kind use, std::string_view table) const;
   state::Catalog& staged();
   /// Fails if the members would not all encode the arguments of a timer in the same way.
   Result<void> check_parameters(std::string_view command);
@@ -261,11 +256,14 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   state::WrittenHash written_;
   std::size_t written_bytes_ = 0;  ///< see count_write()
   std::uint64_t timers_ = 0;       ///< number of timers that the command has started
-  bool follows_0_1_ = false;
+  state::EntryRules rules_;
   Term term_;
   Index index_;
   std::uint64_t time_ = 0;
   Random random_{0};
 };
+
+/// The rules of the command that runs on this thread. Outside of a command, all of them hold.
+state::EntryRules rules_in_force() noexcept;
 
 }  // namespace flotilla::detail

@@ -14,7 +14,7 @@
 
 namespace flotilla::state {
 
-/// The notes are stored as the shape of a command that no program can register, so earlier releases never look at them.
+/// The notes are stored as the shape of a command that no program can register.
 inline constexpr std::string_view constraint_notes_label = "constraint notes@2";
 
 /// The fields are in the log, in this order.

@@ -49,7 +49,7 @@ struct Decision {
   static constexpr std::size_t skipped_max = 4096;
 };
 
-/// Returns the payload of a `noop` entry, which earlier releases ignore.
+/// Returns the payload of a `noop` entry.
 std::string encode(const Decision& decision);
 /// Returns nullopt if the entry holds no decision.
 std::optional<Decision> decision_in(const raft::Entry& entry);

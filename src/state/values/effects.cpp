@@ -111,7 +111,7 @@ void EffectRecorder::end_entry(const EffectRecord& head) noexcept {
       .u64(head.time)
       .u64(head.digest)
       .u16(head.code)
-      .u8(head.is_of_0_1 ? 1 : 0);
+      .u8(head.is_converted ? 1 : 0);
 }
 
 std::optional<std::string_view> EffectRecorder::records() const noexcept {

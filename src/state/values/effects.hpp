@@ -50,7 +50,7 @@ struct EffectRecord {
   std::uint64_t time = 0;
   std::uint64_t digest = 0;
   std::uint16_t code = 0;  ///< see Effect
-  bool is_of_0_1 = false;
+  bool is_converted = false;
   std::string_view ops = {};  ///< the encoded operations, which take_op() reads
 };
 

@@ -44,7 +44,7 @@ struct Offenders {
 };
 
 struct LoggedFindings {
-  /// They are stored as a dropped table of this name, which earlier releases ignore.
+  /// They are stored as a dropped table of this name.
   static constexpr std::string_view row_name = "flotilla:findings";
 
   // These differ from their rows, and are out of use until a step has compared or removed them:

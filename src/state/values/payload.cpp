@@ -115,27 +115,13 @@ SharedBytes encode_timer(std::string_view id, std::string_view content) {
   return SharedBytes(std::move(out));
 }
 
-SharedBytes as_strict(std::string_view payload) {
-  std::string out(payload.substr(0, call_header_bytes));
-  Encoder(out).bytes(strict_name).u32(1).bytes(body_of(payload));
-  return SharedBytes(std::move(out));
-}
-
-SharedBytes with_secret(std::string_view payload, std::uint64_t secret) {
-  std::string out(payload.substr(0, call_header_bytes));
-  Encoder encoder(out);
-  encode_secret(encoder, secret, payload.size() - call_header_bytes);
-  encoder.raw(payload.substr(call_header_bytes));
-  return SharedBytes(std::move(out));
-}
-
 bool decode_command(std::string_view payload, CommandPayload& command) {
   Decoder header(payload);
   command.call.session = header.u64();
   command.call.sequence = header.u64();
   command.acknowledged_below = header.u64();
   std::string_view body = body_of(payload);
-  command.is_strict = body.size() != header.remaining();
+  command.has_strict_wrapper = body.size() != header.remaining();
   command.caller = {.secret = take_secret(body)};
   Decoder in(body);
   command.name = in.bytes();
@@ -179,14 +165,6 @@ std::string_view command_name(std::string_view payload) {
   static_cast<void>(in.u32());
   static_cast<void>(in.bytes());
   return in.bytes();
-}
-
-CallerName caller_of(std::string_view payload) {
-  std::string_view body = body_of(payload);
-  CallerName caller{.secret = take_secret(body)};
-  Decoder in(body);
-  const bool has_one = in.bytes() == envelope_name && in.u32() >= envelope_args && decode_caller(in.bytes(), caller);
-  return has_one ? caller : CallerName();
 }
 
 void encode_names(std::string& out, const std::vector<std::string>& names) {
@@ -248,6 +226,7 @@ std::optional<SessionPayload> decode_session(std::string_view payload) {
 }
 
 bool is_readable(const raft::Entry& entry, CommandPayload& command) {
+  if (!entry.has_known_rules()) return false;
   switch (entry.type) {
     case raft::EntryType::noop: return true;
     case raft::EntryType::configuration: return true;  // the core checks it

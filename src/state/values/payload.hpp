@@ -44,11 +44,10 @@ struct CallerName {
   std::uint64_t id = 0;        ///< see StoredToken::id
   /// It is a standard command, which needs no right of its own, but may use only the token's tables.
   bool is_confined = false;
-  /// See TokenSecret::id(). Only a call that has it can use a newer token, and release 1.1 does not apply such a call.
+  /// See TokenSecret::id(). Only calls of earlier releases may lack it.
   std::optional<std::uint64_t> secret = {};
 };
-/// A command with a caller travels as the arguments of this one. No program can register such a name, so a member of version 1.0
-/// treats the entry like any other whose command it lacks.
+/// A command with a caller travels as the arguments of this one. No program can register such a name.
 inline constexpr std::string_view envelope_name = "named tokens@2";
 inline constexpr std::size_t envelope_args = 2;
 
@@ -61,7 +60,7 @@ struct CommandPayload {
   RequestName request;
   std::string_view content;  ///< name and arguments as they are encoded; only set if the request has a name
   CallerName caller = {};
-  bool is_strict = false;  ///< see as_strict()
+  bool has_strict_wrapper = false;  ///< FORMAT.md#entries-of-earlier-releases
 };
 
 /// Largest number of arguments of one command.
@@ -75,11 +74,6 @@ SharedBytes encode_command(const CallId& call, std::uint64_t acknowledged_below,
 std::string encode_content(std::string_view name, std::span<const std::string_view> args);
 /// Returns the payload of the entry that runs the command of a timer.
 SharedBytes encode_timer(std::string_view id, std::string_view content);
-/// Returns the same call for an entry that follows stricter rules, and that earlier releases therefore take for an unknown command
-/// (FORMAT.md#strict-calls).
-SharedBytes as_strict(std::string_view payload);
-/// Returns the same call with CallerName::secret. Requires: it has a caller, but no secret, and is not strict.
-SharedBytes with_secret(std::string_view payload, std::uint64_t secret);
 /// Size of what encode_command() returns.
 std::size_t encoded_command_bytes(std::string_view name, std::span<const std::string_view> args,
                                   const RequestName& request = {}, const CallerName& caller = {});
@@ -91,8 +85,6 @@ std::optional<CommandPayload> decode_command(std::string_view payload);
 
 /// The name in a command payload; empty if the payload is malformed.
 std::string_view command_name(std::string_view payload);
-/// Its name is empty if the call has none.
-CallerName caller_of(std::string_view payload);
 
 /// The shapes of the parameters of typed commands (flotilla/shape.hpp), by the labels of the commands.
 using Shapes = std::map<std::string, std::string, std::less<>>;

@@ -15,8 +15,7 @@
 namespace flotilla::state {
 namespace {
 
-/// The notes are stored as the shape of a command with an empty name. No command has that name, so earlier releases
-/// store the shape and never look at it.
+/// The notes are stored as the shape of a command with an empty name. No command has that name.
 constexpr std::string_view notes_label;
 
 /// Names the properties of the platform that can give the same source code other types or another sort order.
@@ -115,7 +114,7 @@ encoding::MeaningChange compare_parameters(const ProgramNotes& before, const Pro
 }
 
 Programs::Programs(const std::vector<const Shapes*>& members, std::shared_ptr<const ProgramNotes> own)
-    : are_all_known_(!members.empty()), constraints_(members) {
+    : size_(members.size()), are_all_known_(!members.empty()), constraints_(members) {
   if (own) own_ = std::move(own);
   for (const Shapes* shapes : members) {
     if (const auto run = RunNotes::in(*shapes)) builds_.push_back(run->build);
@@ -129,7 +128,6 @@ Programs::Programs(const std::vector<const Shapes*>& members, std::shared_ptr<co
       known_.push_back(std::move(*notes));
     }
   }
-  if (builds_.size() != members.size()) builds_.clear();
   compare_members();
   compare_own();
 }
@@ -167,6 +165,7 @@ bool Programs::all_have_layout(std::string_view table, std::string_view layout) 
 
 bool Programs::all_drop(std::string_view table, std::string_view index) const {
   const TableParts::value_type part(table, index);
+  if (size_ == 0) return own_->dropped.contains(part);  // a testing::Scratch has no members
   return std::ranges::all_of(known_, [&](const ProgramNotes& one) { return one.dropped.contains(part); });
 }
 

@@ -39,7 +39,7 @@ struct ProgramNotes {
 
   /// Returns the notes that follow from the program alone. OwnProgram adds those that depend on the data.
   static ProgramNotes of(const Commands& commands);
-  /// Returns nullopt for a member of release 1.1 or earlier, and for a program without types.
+  /// Returns nullopt if the member has recorded none, as with a program without types.
   static std::optional<ProgramNotes> in(const Shapes& shapes);
   void add_to(Shapes& shapes) const;
   bool has_layout(std::string_view table, std::string_view layout) const;
@@ -69,9 +69,9 @@ class Programs {
   const std::vector<ProgramNotes>& known() const { return known_; }
   /// Whether there are members, and each has recorded notes.
   bool are_all_known() const { return are_all_known_; }
-  /// Whether there are members, and each runs release 1.3 or a later one.
-  bool are_all_upgraded() const { return !builds_.empty(); }
-  /// The builds that they run. Empty unless are_all_upgraded().
+  /// The number of members.
+  std::size_t size() const { return size_; }
+  /// The build of each member that has recorded one.
   const std::vector<std::uint64_t>& builds() const { return builds_; }
   /// Whether all members have recorded notes, and none of them declares the same tables as this member.
   bool all_differ_from_own() const { return are_all_known_ && same_as_own_ == 0; }
@@ -103,6 +103,7 @@ class Programs {
   std::shared_ptr<const ProgramNotes> own_ = std::make_shared<const ProgramNotes>();
   std::vector<ProgramNotes> known_;
   std::vector<std::uint64_t> builds_;
+  std::size_t size_ = 0;
   bool are_all_known_ = false;
   bool has_differing_old_member_ = false;  ///< a member without notes declares other tables
   std::size_t same_as_own_ = 0;            ///< how many of known_ declare the same tables as this member

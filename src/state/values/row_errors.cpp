@@ -63,8 +63,8 @@ std::string text_of_value(std::string_view value) {
 }
 
 /// Returns a typed error. Its text has its name, its fields as a JSON list, and a sentence for people.
-detail::Rejected with_fields_of(std::string_view name, std::initializer_list<std::string_view> fields,
-                                std::string_view sentence) {
+model::Rejected with_fields_of(std::string_view name, std::initializer_list<std::string_view> fields,
+                               std::string_view sentence) {
   std::string list;
   for (const std::string_view field : fields) list += (list.empty() ? "" : ",") + quoted_text(field, true);
   return {Errc::command_failed, fmt::format("{} [{}]: {}", name, list, sentence)};
@@ -82,31 +82,31 @@ std::string key_value_text(std::string_view value) {
   return text_of_value(value);
 }
 
-detail::Rejected duplicate_error(std::string_view table, std::string_view index, std::string_view key,
-                                 std::string_view other) {
+model::Rejected duplicate_error(std::string_view table, std::string_view index, std::string_view key,
+                                std::string_view other) {
   return with_fields_of(
       "duplicate", {table, index, key, other},
       fmt::format("the rows {} and {} of {} have the same key in the unique index {}", other, key, table, index));
 }
 
-detail::Rejected not_ready_error(std::string_view table, std::string_view index, std::string_view sentence) {
+model::Rejected not_ready_error(std::string_view table, std::string_view index, std::string_view sentence) {
   return with_fields_of("not_ready", {table, index}, sentence);
 }
 
-detail::Rejected violated_error(std::string_view table, std::string_view rule, std::string_view key) {
+model::Rejected violated_error(std::string_view table, std::string_view rule, std::string_view key) {
   return with_fields_of("violated", {table, rule, key},
                         fmt::format("the row {} of {} does not pass the check {}", key, table, rule));
 }
 
-detail::Rejected dangling_error(std::string_view table, std::string_view rule, std::string_view key,
-                                std::string_view target_table, std::string_view target) {
+model::Rejected dangling_error(std::string_view table, std::string_view rule, std::string_view key,
+                               std::string_view target_table, std::string_view target) {
   return with_fields_of("dangling", {table, rule, key, target},
                         fmt::format("the row {} of {} needs the row {} of {}, because of the reference {}", key, table,
                                     target, target_table, rule));
 }
 
-detail::Rejected long_entry_error(std::string_view table, std::string_view index, std::string_view key,
-                                  std::size_t bytes) {
+model::Rejected long_entry_error(std::string_view table, std::string_view index, std::string_view key,
+                                 std::size_t bytes) {
   return {Errc::invalid_argument,
           fmt::format("the row {} of {} has a key of {} bytes in the index {}, but at most {} are allowed", key, table,
                       bytes, index, key_bytes_max)};

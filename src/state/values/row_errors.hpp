@@ -15,14 +15,14 @@ std::string key_text(std::string_view key_type, std::string_view key);
 std::string key_value_text(std::string_view value);
 
 // These are the errors of flotilla/model/errors.hpp.
-detail::Rejected duplicate_error(std::string_view table, std::string_view index, std::string_view key,
-                                 std::string_view other);
-detail::Rejected not_ready_error(std::string_view table, std::string_view index, std::string_view sentence);
-detail::Rejected violated_error(std::string_view table, std::string_view rule, std::string_view key);
-detail::Rejected dangling_error(std::string_view table, std::string_view rule, std::string_view key,
-                                std::string_view target_table, std::string_view target);
+model::Rejected duplicate_error(std::string_view table, std::string_view index, std::string_view key,
+                                std::string_view other);
+model::Rejected not_ready_error(std::string_view table, std::string_view index, std::string_view sentence);
+model::Rejected violated_error(std::string_view table, std::string_view rule, std::string_view key);
+model::Rejected dangling_error(std::string_view table, std::string_view rule, std::string_view key,
+                               std::string_view target_table, std::string_view target);
 /// The error for a key in an index that is too long.
-detail::Rejected long_entry_error(std::string_view table, std::string_view index, std::string_view key,
-                                  std::size_t bytes);
+model::Rejected long_entry_error(std::string_view table, std::string_view index, std::string_view key,
+                                 std::size_t bytes);
 
 }  // namespace flotilla::state

@@ -1,4 +1,4 @@
-// What a member of release 1.3 or later records about its run when it starts (FORMAT.md#run-notes).
+// What a member records about its run when it starts (FORMAT.md#run-notes).
 #pragma once
 
 #include <cstdint>
@@ -13,22 +13,25 @@
 namespace flotilla::state {
 
 struct RunNotes {
-  /// The notes are stored as the shape of a command that no program can register, so earlier releases never look at them.
+  /// The notes are stored as the shape of a command that no program can register.
   static constexpr std::string_view label = "run notes@2";
 
-  std::uint64_t build = 0;  ///< see build_id()
-  bool waits = true;        ///< see Options::confirm_answers
+  std::uint64_t build = 0;                                  ///< see build_id()
+  bool waits = true;                                        ///< see Options::confirm_answers
+  std::uint8_t rules_version = raft::newest_rules_version;  ///< the newest that the member can apply
 
-  /// Returns nullopt for a member of release 1.2 or earlier.
+  /// Returns nullopt if the member has recorded none.
   static std::optional<RunNotes> in(const Shapes& shapes) {
     const auto at = shapes.find(label);
     if (at == shapes.end()) return std::nullopt;
     Decoder in(at->second);
-    const RunNotes notes{.build = in.u64(), .waits = in.u8() == 1};
+    const RunNotes notes{
+        .build = in.u64(), .waits = in.u8() == 1, .rules_version = in.done() ? std::uint8_t{0} : in.u8()};
     return in.ok() ? std::optional(notes) : std::nullopt;  // a later release may append fields
   }
   void add_to(Shapes& shapes) const {
-    if (shapes.size() < Commands::commands_max) Encoder(shapes[std::string(label)]).u64(build).u8(waits ? 1 : 0);
+    if (shapes.size() < Commands::commands_max)
+      Encoder(shapes[std::string(label)]).u64(build).u8(waits ? 1 : 0).u8(rules_version);
   }
 };
 

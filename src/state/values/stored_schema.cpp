@@ -77,21 +77,6 @@ std::optional<StoredTable> decode_stored_table(std::string_view bytes) {
   return table;
 }
 
-// The rules travel as a last layout that begins with a zero byte, which no name has.
-std::string encode_for_clients(StoredTable table) {
-  for (StoredIndex& index : table.indexes) index.is_log_structured.reset();
-  if (table.rule_list) table.layouts.push_back('\0' + encode_value(std::exchange(table.rule_list, std::nullopt)));
-  return encode(table);
-}
-
-std::optional<StoredTable> decode_for_clients(std::string_view bytes) {
-  auto table = decode_stored_table(bytes);
-  if (!table || table->layouts.empty() || !table->layouts.back().starts_with('\0')) return table;
-  if (!decode_value(std::string_view(table->layouts.back()).substr(1), table->rule_list)) return std::nullopt;
-  table->layouts.pop_back();
-  return table;
-}
-
 StoredTable SchemaNotes::as_row() const {
   return {.phase = StoredTable::Phase::dropped, .key_type = encode_value(*this)};
 }
@@ -177,14 +162,6 @@ void StoredSchema::set(const std::string& name, StoredTable table) {
       if (rule.kind == RuleKind::reference) referrers_[rule.target].push_back({referrer, &rule});
     }
   }
-}
-
-bool StoredSchema::needs_release_1_2() const {
-  if (notes_->sorted || !run_tables_.empty()) return true;
-  return !notes_->comparisons.empty() || std::ranges::any_of(tables_, [](const auto& table) {
-    if (table.second->stored.rule_list) return true;
-    return table.second->stored.step && table.second->stored.step->kind > StepKind::drop_table;
-  });
 }
 
 std::uint64_t StoredSchema::revision() const {

@@ -150,9 +150,6 @@ struct StoredTable {
 };
 std::string encode(const StoredTable& table);
 std::optional<StoredTable> decode_stored_table(std::string_view bytes);
-// These two use a form that a client of release 1.1 can decode too.
-std::string encode_for_clients(StoredTable table);
-std::optional<StoredTable> decode_for_clients(std::string_view bytes);
 
 /// The meanings of a table's key and rows. A meaning is the text of a type with notes, such as the names of its
 /// enumerators (FORMAT.md#meanings).
@@ -178,9 +175,9 @@ struct IndexComparisons {
   friend bool operator==(const IndexComparisons&, const IndexComparisons&) = default;
 };
 
-/// The parts of the schema that cannot be fields of StoredTable, because release 1.1 must be able to decode that.
+/// The parts of the schema that are stored apart from the StoredTable rows.
 struct SchemaNotes {
-  /// The notes are stored as a dropped table of this name, which release 1.1 ignores.
+  /// The notes are stored as a dropped table of this name.
   static constexpr std::string_view row_name = "flotilla:schema notes";
 
   Meanings meanings;
@@ -244,8 +241,6 @@ class StoredSchema {
   void set(const std::string& name, StoredTable table);
   const SchemaNotes& notes() const noexcept { return *notes_; }
   const LoggedFindings& findings() const noexcept { return *findings_; }
-  /// Whether the schema has a step, a rule or sorted runs that release 1.1 would get wrong.
-  bool needs_release_1_2() const;
   /// Returns a hash that differs after each change of the schema that can give a query another result.
   std::uint64_t revision() const;
 

@@ -51,7 +51,7 @@ class FailedTimers final : public Feature {
  private:
   static void await_timers(World& world, std::size_t member) {
     world.wait_until("the timers of letters have run", [&] {
-      return std::ranges::count(world.read(member).timers(), "send", &detail::Timer::command) == 0;
+      return std::ranges::count(world.read(member).timers(), "send", &ReadTxn::Timer::command) == 0;
     });
   }
 

@@ -77,9 +77,9 @@ class Tokens final : public Feature {
     return result;
   }
 
-  Bytes change(World& world, const std::vector<std::string>& args, std::string_view command = tokens_command_1_2) {
+  Bytes change(World& world, const std::vector<std::string>& args) {
     world.say(fmt::format("tokens: {}", args[0]));
-    const auto result = result_of(world, command, args, {.request_id = fmt::format("token {}", ++serial_)});
+    const auto result = result_of(world, tokens_command, args, {.request_id = fmt::format("token {}", ++serial_)});
     if (!result) throw Violation("a change of tokens fails", result.error().message());
     return *result;
   }
@@ -88,7 +88,7 @@ class Tokens final : public Feature {
 
   void create(World& world) {
     const state::TokenSecret secret = new_secret();
-    change(world, state::creation_args(issuer, secret.hash, {.commands = {"visit"}}), tokens_command);
+    change(world, state::creation_args(issuer, secret.hash, {.commands = {"visit"}}));
     id_ = secret.id();
     holders_.push_back({"", *id_, *id_});
   }
@@ -128,7 +128,7 @@ class Tokens final : public Feature {
         change(world, state::sign_out_args({issuer}));
         return end_where([](const Holder& one) { return !one.user.empty(); });
       case 3:
-        change(world, state::revocation_args(issuer), world.draw(2) == 0 ? tokens_command : tokens_command_1_2);
+        change(world, state::revocation_args(issuer));
         id_.reset();
         return end_where([](const Holder&) { return true; });
       case 4: return rotate(world, 0s);

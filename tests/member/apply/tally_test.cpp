@@ -17,7 +17,7 @@ namespace {
 /// Member 1 of three voters. Each letter of a chain is the digest of one entry, from entry 1 on.
 struct Counting {
   explicit Counting(std::string_view own) {
-    const state::Voting voting{.all_vote = true, .some_wait = true};
+    const state::Voting voting{.some_wait = true};
     votes.use({}, voting);
     votes.keep(files, "/votes", true);
     std::vector<state::Vote> chain;

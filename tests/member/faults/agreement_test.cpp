@@ -79,7 +79,7 @@ TEST_CASE("under load, a member that differs is found within 2 seconds, and heal
 
 TEST_CASE("in an idle cluster, a member that differs is found within 5 seconds and healed (P8)") {
   Agreeing members;
-  members.write(members.leader, 1);  // the members compare the first entry of each second in any case
+  members.write(members.leader, 1);
   members[members.follower].misapply();
   members.write(members.leader, 1);
   REQUIRE(members.until(5s, [&] { return members.is_fenced(members.follower); }));
@@ -89,6 +89,23 @@ TEST_CASE("in an idle cluster, a member that differs is found within 5 seconds a
   CHECK_FALSE(repair::examine(directory, {.content = false}).diverged);
   members.check_equal();
   CHECK(members.until(5s, [&] { return !members[members.leader].status().diverged; }));
+}
+
+TEST_CASE(
+    "a member that differs is found and healed although the others have long dropped their votes for that entry (P8)") {
+  Agreeing members;
+  members.write(members.leader, 1);
+  members[members.follower].kill();
+  const Index parting = members.write_entry();
+  for (int round = 0; round < 60; ++round) members.write(members.leader, 100);  // a member keeps 4,096 confirmed votes
+  bool has_differed = false;
+  members[members.follower].set_also([&](WriteTxn& txn) {
+    if (txn.index() == parting) has_differed = txn.table("also").put("text", "wrong").has_value();
+  });
+  members.start(members.follower);
+  REQUIRE(members.until(60s, [&] { return members.is_healed(members.follower); }));
+  CHECK(has_differed);
+  members.check_equal();
 }
 
 TEST_CASE("a member that was outvoted stays fenced after a restart, although no majority can confirm it any more") {

@@ -148,9 +148,9 @@ TEST_CASE("a learner whose data differs becomes a voter only after its repair") 
   testing::SimScheduler scheduler;
   testing::SimLoop loop(scheduler);
   member::Agreement agreement(loop, leader.core, {});
-  agreement.heard(joining.id, {Index{1}, 7});
+  agreement.voted(joining.id, {Index{1}, 7});
   const DigestAt right{Index{1}, 8};
-  agreement.applied(right, {&right, 1});
+  agreement.voted(leader.core.id(), right);
   const member::LeaderView view{.core = leader.core,
                                 .store = *leader.store,
                                 .applied_index = leader.core.last_index(),
@@ -161,7 +161,7 @@ TEST_CASE("a learner whose data differs becomes a voter only after its repair") 
   CHECK_FALSE(member::upkeep(leader.core, *leader.store, one.address, &agreement));
   const ChangeAnswer alone = member::carry_out(Change::configure({promoted}), view);
   CHECK(alone.reason.message().find("wait for a repair") != std::string::npos);
-  agreement.heard(joining.id, right);
+  agreement.voted(joining.id, right);
   agreement.set_fenced(joining.id, true);
   CHECK_FALSE(member::upkeep(leader.core, *leader.store, one.address, &agreement));
   agreement.set_fenced(NodeId{8}, true);  // not in the configuration yet
@@ -187,9 +187,9 @@ TEST_CASE("a voter is not asked to lead while its data differs, or it lacks the 
   testing::SimLoop loop(scheduler);
   member::Agreement agreement(loop, core, {});
   const DigestAt right{Index{1}, 8};
-  agreement.heard(two.id, {Index{1}, 7});
-  agreement.heard(promoted.id, right);
-  agreement.applied(right, {&right, 1});
+  agreement.voted(two.id, {Index{1}, 7});
+  agreement.voted(promoted.id, right);
+  agreement.voted(core.id(), right);
   member::Transfers transfers;
   const member::LeaderView view{.core = core,
                                 .store = *store,
@@ -199,7 +199,7 @@ TEST_CASE("a voter is not asked to lead while its data differs, or it lacks the 
                                 .agreement = &agreement,
                                 .transfers = &transfers};
   CHECK(member::carry_out(Change::transfer(two.id), view).verdict == Verdict::later);
-  agreement.heard(two.id, right);
+  agreement.voted(two.id, right);
   transfers[two.id] = {core.term(), core.last_index().next()};
   CHECK(member::carry_out(Change::transfer(two.id), view).verdict == Verdict::later);
   transfers[two.id].index = core.last_index();

@@ -96,14 +96,6 @@ TEST_CASE("a refused command is reported until all voters have it, even if anoth
   CHECK(sets.without_version().empty());
 }
 
-TEST_CASE("a refused call of an optional command of the library is not reported") {
-  CommandSets sets({});
-  const std::vector<std::string> optional{"__consumers", "__tokens", "import_duplicates"};
-  sets.update(voters({1, 2}), nodes_of({{NodeId{1}, optional}, {NodeId{2}, {"a"}}}));
-  for (const std::string& command : optional) sets.refused(command);
-  CHECK(sets.without_version().empty());
-}
-
 TEST_CASE("a command gets the newest version that all voters have") {
   CommandSets sets({});
   const auto nodes = nodes_of({{NodeId{1}, {"a", "a@2", "a@3", "b@2"}}, {NodeId{2}, {"a", "a@2", "b"}}});
@@ -382,17 +374,3 @@ TEST_CASE("a learner that lacks commands is not promoted, and a command that a v
 }
 
 TEST_SUITE_END();
-
-TEST_CASE("a program without tokens and consumers becomes a voter as long as the cluster uses neither") {
-  for (const bool has_token : {false, true}) {
-    const test::TempDir directory;
-    DB first = open_member(directory / "first", "", only_put().add(model::tokens).add(model::consumers));
-    if (has_token) REQUIRE(model::create_token(first, "alice", {}));
-    DB second = open_member(directory / "second", first.status().listen, only_put());
-    const auto is_refused = [&] {
-      return std::ranges::any_of(first.status().progress, [](const auto& one) { return !one.lacks.empty(); });
-    };
-    eventually([&] { return is_refused() || std::ranges::count_if(first.status().members, &MemberInfo::voter) == 2; });
-    CHECK(is_refused() == has_token);
-  }
-}

@@ -21,7 +21,7 @@ using flotilla::services::Refusal;
 
 namespace {
 
-const Proposals::Admit allow = [](raft::EntryType, SharedBytes&) { return std::uint16_t{0}; };
+const Proposals::Admit allow = [](raft::EntryType, const SharedBytes&) { return std::uint16_t{0}; };
 
 struct World {
   /// A single member leads.
@@ -190,7 +190,7 @@ TEST_CASE("end_all() reports outcome_unknown only for calls that were sent") {
 TEST_CASE("a call whose command is not allowed is refused, unless a copy of the call may be in a log") {
   World world;
   world.proposals.session_registered();
-  const Proposals::Admit lacking = [](raft::EntryType, SharedBytes& payload) -> Result<std::uint16_t> {
+  const Proposals::Admit lacking = [](raft::EntryType, const SharedBytes& payload) -> Result<std::uint16_t> {
     CHECK(payload.view() == "payload");
     return fail(Errc::unknown_command, "member 2 lacks it");
   };

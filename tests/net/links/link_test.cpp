@@ -297,7 +297,7 @@ TEST_CASE("a member that speaks only a later protocol version is refused, and on
   };
   const auto later = speak(protocol_version_max + 1, protocol_version_max + 1);
   CHECK(later->gone());
-  CHECK(later->received.find("no protocol version in common") != std::string::npos);
+  CHECK(later->received.find("one side speaks protocol versions") != std::string::npos);
   CHECK(far.ups.empty());
   CHECK_FALSE(speak(1, protocol_version_max + 1)->gone());
   CHECK(far.ups.size() == 1);

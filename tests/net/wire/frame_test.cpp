@@ -158,14 +158,11 @@ TEST_SUITE_END();
 TEST_SUITE_BEGIN("net.hello");
 
 TEST_CASE("the bytes of a hello are those of PROTOCOL.md") {
-  CHECK(hex(encode_hello(sample)).starts_with("464c544c07000a00"));
-  Hello old = sample;
-  old.version = 7;
-  CHECK(hex(encode_hello(old)) ==
-        "464c544c0700070046000000a8970fb200887766554433221100ffeeddccbbaa99080706050403020103000000000000000d000000"
+  CHECK(hex(encode_hello(sample)) ==
+        "464c544c0b000b0046000000c5918d6400887766554433221100ffeeddccbbaa99080706050403020103000000000000000d000000"
         "31302e302e302e313a373438311011121314151617010000002021222324252627");
   CHECK(hex(encode_refusal(Error(Errc::wrong_cluster, "no", detail::Cause::credentials))) ==
-        "464c544c07000a0011000000392b575c012400020000006e6f0200000000000000");
+        "464c544c0b000b00110000006cdf1de5012400020000006e6f0200000000000000");
 }
 
 TEST_CASE("a hello arrives unchanged, no matter how the stream is cut, and the bytes after it stay in the stream") {

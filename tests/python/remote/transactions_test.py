@@ -215,14 +215,6 @@ class OneMember(TransactionCase):
         self.assertEqual(self.direct.transact(withdraw, 'a', 30, request_id=unknown.request_id), ['a', 40])
         self.assertEqual(self.cents(), 40)
 
-    def test_a_member_without_the_routes_is_skipped(self):
-        body = b'{"error":"there is no such path"}'
-        answer = b'HTTP/1.1 404 Not Found\r\nFlotilla-Error: not_found\r\nContent-Length: %d\r\n\r\n' % len(body) + body
-        older = self.relay(self.served, lambda request, piece: (answer, False))
-        self.assertEqual(self.client(older, self.served).transact(withdraw, 'a', 30), ('a', 70))
-        refused = self.raised(Unavailable, self.client(older, timeout=1).transact, withdraw, 'a', 30)
-        self.assertIn('release 1.3', str(refused))
-
     def test_too_many_conflicts_name_the_row(self):
         runs = itertools.count(101)
 

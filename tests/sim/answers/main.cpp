@@ -28,14 +28,15 @@ constexpr std::array required = {"abstentions", "choices",          "disputed re
 }
 
 /// Returns whether the seed passes.
-bool run_seed(std::uint64_t seed, bool verbose, Counts& total) {
+bool run_seed(std::uint64_t seed, bool verbose, Counts& total, std::uint64_t& traces) {
   World world(seed, {.verbose = verbose});
   std::string failure = world.run();
   if (failure.empty() && seed % seeds_per_repetition == 0) {
     World again(seed, {});
-    if (!again.run().empty() || again.steps() != world.steps()) failure = "a second run took a different course";
+    if (!again.run().empty() || again.trace() != world.trace()) failure = "a second run took a different course";
   }
   for (const auto& [what, count] : world.counts()) total[what] += count;
+  traces += world.trace();
   if (failure.empty()) return true;
   fmt::print("seed {} FAILED: {}\n  {}\n  repeat it with: ./dev sim --answers --from {} --seeds 1 --verbose\n", seed,
              failure, world.plan(), seed);
@@ -76,8 +77,10 @@ int main(int count, char** values) {
   }
   Counts total;
   std::uint64_t failed = 0;
-  for (std::uint64_t seed = from; seed < from + seeds; ++seed) failed += run_seed(seed, verbose, total) ? 0U : 1U;
-  fmt::print("simulation of mistakes: {} seeds, {} failed\n", seeds, failed);
+  std::uint64_t traces = 0;
+  for (std::uint64_t seed = from; seed < from + seeds; ++seed)
+    failed += run_seed(seed, verbose, total, traces) ? 0U : 1U;
+  fmt::print("simulation of mistakes: {} seeds, {} failed, trace {:016x}\n", seeds, failed, traces);
   for (const auto& [what, times] : total) fmt::print("{:10} {}\n", times, what);
   for (const char* const what : required) {
     if (seeds < seeds_for_coverage || total[what] > 0) continue;

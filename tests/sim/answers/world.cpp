@@ -26,6 +26,7 @@ std::string host_name(std::size_t number) {
 }  // namespace
 
 World::World(std::uint64_t seed, const Settings& settings) : settings_(settings), scheduler_(seed) {
+  network_.tap = [this](std::uint64_t socket, std::string_view bytes) { trace_.sent(scheduler_.now(), socket, bytes); };
   constexpr std::array<std::size_t, 8> sizes = {1, 2, 3, 3, 3, 3, 5, 5};
   voters_ = sizes.at(scheduler_.below(sizes.size()));
   while (mistakes_.empty()) {
@@ -238,6 +239,7 @@ void World::check_final_history() {
     if (!txn) return broken(fmt::format("the last read {} has failed: {}", where(*host), txn.error().message()));
     broken(checker_.contradiction(*txn));
     hashes.insert(last_link(*txn).hash);
+    trace_.add(txn->digest());
   }
   if (hashes.size() != 1) broken("the final histories of the members differ");
 }

@@ -13,6 +13,7 @@
 
 #include "checker.hpp"
 #include "program.hpp"
+#include "sim/trace.hpp"
 #include "state/values/decision.hpp"
 #include "testing/machine.hpp"
 #include "testing/temp_dir.hpp"
@@ -49,7 +50,7 @@ class World {
   std::string plan() const;
   const Counts& counts() const { return counts_; }
   /// Identifies the course of the run.
-  std::uint64_t steps() const { return scheduler_.steps(); }
+  std::uint64_t trace() const { return trace_.hash() + scheduler_.steps(); }
 
  private:
   struct Host {
@@ -109,6 +110,7 @@ class World {
 
   const Settings settings_;
   testing::TempDir directory_;
+  Trace trace_;
   testing::SimScheduler scheduler_;
   testing::SimNetwork network_{scheduler_};
   Checker checker_;

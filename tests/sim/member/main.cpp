@@ -154,6 +154,7 @@ class Runs {
     {
       const std::lock_guard lock(mutex_);
       report_.add(ran.counts);
+      traces_ += ran.trace;
       if (arguments_.verbose) fmt::print("seed {}: trace {:016x}\n", seed, ran.trace);
       if (ran.outcome.failure.empty()) return;
       ++failed_;
@@ -181,12 +182,14 @@ class Runs {
   void report() {
     const std::string missing = arguments_.families ? "" : report_.missing();
     if (!missing.empty()) ++failed_;
-    fmt::print("member simulation: {} seeds, {} failed\n{}", arguments_.seeds, failed_, report_.text());
+    fmt::print("member simulation: {} seeds, {} failed, trace {:016x}\n{}", arguments_.seeds, failed_, traces_,
+               report_.text());
     if (!missing.empty()) fmt::print("FAILED: these fault families never struck:{}\n", missing);
   }
 
   const Arguments arguments_;
   std::atomic<std::uint64_t> next_;
+  std::uint64_t traces_ = 0;  ///< their sum; guarded by mutex_
   std::mutex mutex_;
   Report report_;
   std::uint64_t failed_ = 0;

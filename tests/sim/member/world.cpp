@@ -32,7 +32,10 @@ World::World(Plan plan, const std::filesystem::path& directory, bool verbose)
       network_(scheduler_),
       oracle_([this](std::string what) { broken(std::move(what)); }),
       wiretap_([this](const raft::Message& message) { overhear(message); }) {
-  network_.tap = [this](std::uint64_t socket, std::string_view bytes) { wiretap_.sent(socket, bytes); };
+  network_.tap = [this](std::uint64_t socket, std::string_view bytes) {
+    trace_.sent(scheduler_.now(), socket, bytes);
+    wiretap_.sent(socket, bytes);
+  };
   for (std::size_t i = 0; i < families; ++i) {
     const auto family = static_cast<Family>(i);
     const bool lasting = family == Family::slow_network || family == Family::slow_disk || family == Family::drift ||
@@ -95,7 +98,8 @@ std::string World::run() {
   count();
   members_.clear();
   stray_.reset();
-  trace_ = (scheduler_.steps() * 1000003 + static_cast<std::uint64_t>(scheduler_.now().count())) ^ scheduler_.random();
+  trace_.add((scheduler_.steps() * 1000003 + static_cast<std::uint64_t>(scheduler_.now().count())) ^
+             scheduler_.random());
   return history_.first_broken().value_or("");
 }
 

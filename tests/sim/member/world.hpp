@@ -16,6 +16,7 @@
 #include "oracle.hpp"
 #include "plan.hpp"
 #include "rollout.hpp"
+#include "sim/trace.hpp"
 #include "wiretap.hpp"
 
 namespace flotilla::sim {
@@ -51,7 +52,7 @@ class World {
   Duration ended() const { return counts_.simulated - formed_; }
   const Counts& counts() const { return counts_; }
   /// Equal for equal seeds, on every compiler.
-  std::uint64_t trace() const { return trace_; }
+  std::uint64_t trace() const { return trace_.hash(); }
 
  private:
   /// The faults of one member that are not over yet.
@@ -140,6 +141,7 @@ class World {
   testing::SimNetwork network_;
   History history_;
   Oracle oracle_;
+  Trace trace_;
   Wiretap wiretap_;
   std::unique_ptr<Rollout> rollout_;  ///< only with Plan::steps; the commands of the members refer to it
   std::vector<std::unique_ptr<SimMember>> members_;
@@ -161,7 +163,6 @@ class World {
   std::set<NodeId> leaving_;              ///< members whose removal was requested
   std::map<Index, std::string> records_;  ///< that consumers have read
   Counts counts_;
-  std::uint64_t trace_ = 0;
 };
 
 }  // namespace flotilla::sim

@@ -122,16 +122,6 @@ TEST_CASE("every change of a write, of the order or of an outcome changes the di
   CHECK(std::adjacent_find(digests.begin(), digests.end()) == digests.end());
 }
 
-TEST_CASE("each digest that members compare is told once") {
-  Rig rig;
-  std::vector<Entry> log;
-  for (std::uint64_t index = 1; index <= 1500; ++index) log.push_back(command_entry(index, "put", {"t", "k", "v"}));
-  REQUIRE(rig.apply({log.begin(), log.begin() + 1100}));
-  CHECK_FALSE(rig.store().milestones().empty());
-  REQUIRE(rig.apply({log.begin() + 1100, log.end()}));
-  CHECK(rig.store().milestones().empty());
-}
-
 TEST_CASE("what changes nothing does not count as a write") {
   const auto after = [](std::string_view name, std::vector<std::string_view> args) {
     return digest_after({command_entry(1, "put", {"t", "k", "v"}), command_entry(2, name, std::move(args))});

@@ -69,8 +69,7 @@ TEST_CASE("a caller travels in a command that no program can register") {
                                                         "03000000707574"
                                                         "010000006b");
   const CommandPayload command = decode_command(bytes).value();
-  CHECK((command.name == "put" && command.args == args && command_name(bytes) == "put" &&
-         !caller_of(bytes).name.empty()));
+  CHECK((command.name == "put" && command.args == args && command_name(bytes) == "put"));
   CHECK((command.caller.name == "al" && command.caller.id == 7 && command.caller.is_confined));
   for (std::size_t size = 0; size < bytes.size(); ++size) CHECK_FALSE(decode_command(bytes.substr(0, size)));
   CHECK_FALSE(decode_command(encode_command({1, 2}, 1, envelope_name, args).view()));

@@ -1,4 +1,0 @@
-// Forwards a released path. Applications need nothing from this header.
-#pragma once
-
-#include "flotilla/detail/open_table.hpp"

@@ -1,0 +1,1 @@
+state_sources += files('first_tokens.cpp', 'rules.cpp', 'sessions.cpp', 'wrapper.cpp')

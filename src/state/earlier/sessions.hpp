@@ -1,0 +1,22 @@
+// Interprets what members of earlier releases have recorded at their starts.
+//
+// Such a record stays in force until its member starts again, which it can only do with the present release.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "state/values/payload.hpp"
+
+namespace flotilla::state::earlier {
+
+/// Whether a member of an earlier release has recorded these shapes.
+bool has_recorded(const Shapes& shapes);
+
+/// Returns the sorted labels of the commands that a member will have when it is back. If an earlier release has recorded them,
+/// it will also have the built-in ones that came later, as far as the program with the commands `own` uses them. Otherwise, a
+/// token could not be revoked until the last voter had returned.
+std::vector<std::string> commands_after_upgrade(std::vector<std::string> recorded, const Shapes& shapes,
+                                                const std::vector<std::string>& own);
+
+}  // namespace flotilla::state::earlier
