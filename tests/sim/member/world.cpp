@@ -187,6 +187,9 @@ void World::client(std::size_t number) {
 
 void World::overhear(const raft::Message& message) {
   oracle_.said(message, core_of(message.to));
+  if (const auto* const append = std::get_if<raft::AppendRequest>(&message.body)) {
+    for (const raft::Entry& entry : append->entries) trace_.add(entry.crc);
+  }
   if (!std::holds_alternative<raft::SnapshotRequest>(message.body) || healing_ || calm_) return;
   // The receiver is about to install a snapshot.
   const bool torn = has(Family::torn_install) && scheduler_.chance(0.3);
