@@ -5,8 +5,15 @@ numbers = version.split('.')
 abi_version = numbers[0] + '.' + numbers[1]  # see docs/compatibility.md
 libdir = get_option('libdir')
 
-install_subdir('../include/flotilla', install_dir: get_option('includedir'))
-install_subdir('../lib/flotilla', install_dir: get_option('includedir'))
+# No public header includes these, which tests/api/headers.py checks.
+unneeded_headers = []
+foreach name : ['address_timeout', 'applied_time', 'catalog_view', 'cause', 'entry_rules', 'failed_timer', 'hex', 'redis_time',
+  'row_files', 'running_query', 'runtime_types', 'sha', 'sql_file', 'stream_limits', 'thread', 'unicode', 'value_text']
+  unneeded_headers += 'detail' / name + '.hpp'
+endforeach
+foreach folder : ['../include/flotilla', '../lib/flotilla']
+  install_subdir(folder, install_dir: get_option('includedir'), exclude_files: unneeded_headers)
+endforeach
 
 # The packages of pkg-config that the users of the static libraries must link.
 needed = []

@@ -2,7 +2,7 @@
 # Includes point downward only, and third-party headers stay where they belong.
 #
 #   lib, examples -> include/flotilla <- src/db -> src/{member, repair} -> src/{datadir, services} -> src/{convert, journal}
-#   -> src/{log, state, net} -> src/{raft, files, encoding} -> src/base
+#   -> src/schema -> src/{log, state, net} -> src/{engine, commands} -> src/{raft, files, encoding} -> src/base
 #
 # lib may also use src/encoding. src/testing, the simulation, may use all of them. Nothing in src uses it.
 #
@@ -21,18 +21,21 @@ allowed() {
     src/files) echo 'flotilla base files' ;;
     src/raft) echo 'flotilla base raft' ;;
     src/log) echo 'flotilla base raft files log' ;;
-    src/state) echo 'flotilla base encoding raft files state' ;;
-    src/convert) echo 'flotilla base files raft log state convert' ;;
-    src/journal) echo 'flotilla base files state journal' ;;
+    src/commands) echo 'flotilla base encoding commands' ;;
+    src/engine) echo 'flotilla base files engine' ;;
+    src/state) echo 'flotilla base encoding raft files commands engine state' ;;
+    src/schema) echo 'flotilla base encoding raft files commands engine state schema' ;;
+    src/convert) echo 'flotilla base files raft log commands engine state convert' ;;
+    src/journal) echo 'flotilla base files engine state journal' ;;
     src/net) echo 'flotilla base raft net' ;;
-    src/services) echo 'flotilla base raft state net services' ;;
-    src/client) echo 'flotilla base encoding files raft state net services client' ;;
-    src/datadir) echo 'flotilla base files raft log state journal convert net/wire datadir' ;;
-    src/repair) echo 'flotilla base encoding files raft log state journal convert services datadir repair' ;;
-    src/member) echo 'flotilla base files raft log state journal net services datadir member' ;;
-    src/db) echo 'flotilla base encoding files raft log state journal net services client datadir repair member db' ;;
-    src/cli) echo 'flotilla base encoding files raft log state journal net client datadir repair db cli' ;;
-    src/testing) echo 'flotilla base files raft log state net services datadir member db testing' ;;
+    src/services) echo 'flotilla base raft engine state net services' ;;
+    src/client) echo 'flotilla base encoding files raft commands engine state schema net services client' ;;
+    src/datadir) echo 'flotilla base files raft log commands engine state schema journal convert net/wire datadir' ;;
+    src/repair) echo 'flotilla base encoding files raft log commands engine state schema journal convert services datadir repair' ;;
+    src/member) echo 'flotilla base files raft log commands engine state schema journal net services datadir member' ;;
+    src/db) echo 'flotilla base encoding files raft log commands engine state schema journal net services client datadir repair member db' ;;
+    src/cli) echo 'flotilla base encoding files raft log commands engine state schema journal net client datadir repair db cli' ;;
+    src/testing) echo 'flotilla base files raft log commands engine state schema net services datadir member db testing' ;;
   esac
 }
 
@@ -42,13 +45,13 @@ declare -A below=(
   [src/member/driver]='' [src/member/feed]='' [src/member/apply]=driver [src/member/report]=driver [src/member/cluster]=driver
   [src/member/storage]='driver apply report' [src/member/leader]='driver apply cluster storage'
   [src/member/requests]='driver apply leader' [src/member/faults]='driver apply report cluster storage leader requests'
-  [src/state/values]='' [src/state/access]=values [src/state/lmdb]='' [src/state/pairs]='lmdb' [src/state/buffer]='lmdb pairs'
-  [src/state/rows]='values lmdb pairs' [src/state/copies]='values lmdb rows'
-  [src/state/runs]='lmdb pairs' [src/state/txn]='values access lmdb pairs buffer runs rows copies' [src/state/apply]='values lmdb pairs rows copies txn tables earlier'
-  [src/state/earlier]='values access rows txn'
-  [src/state/checkpoints]='values lmdb rows copies txn' [src/state/schema]='values txn'
-  [src/state/compatibility]='values rows txn schema' [src/state/tables]='values access runs txn schema compatibility'
-  [src/state/migration]='values access lmdb runs txn schema compatibility tables'
+  [src/engine/lmdb]='' [src/engine/pairs]=lmdb [src/engine/buffer]='lmdb pairs' [src/engine/runs]='lmdb pairs'
+  [src/state/values]='' [src/state/access]=values [src/state/rows]=values [src/state/copies]='values rows'
+  [src/state/txn]='values access rows copies' [src/state/earlier]='values access rows txn'
+  [src/state/apply]='values rows copies txn earlier' [src/state/checkpoints]='values rows copies txn'
+  [src/schema/declared]='' [src/schema/compatibility]=declared [src/schema/tables]='declared compatibility'
+  [src/schema/migration]='declared compatibility tables'
+  [lib/sql/values]='' [lib/sql/scans]=values [lib/sql/typing]='values scans' [lib/sql/sqlite]='values scans typing'
   [src/net/wire]='' [src/net/tcp]=wire [src/net/tls]=wire [src/net/links]='wire tls' [src/net/port]='wire tcp tls links'
   [src/cli/common]='' [src/cli/serve]=common [src/cli/online]=common [src/cli/import]=common
   [src/cli/offline]='common online' [src/cli/rows]=common
@@ -65,7 +68,7 @@ declare -A below=(
 
 # Headers that only the named places may include (a path prefix each).
 declare -A home=(
-  ['lmdb\.h']='src/state/'
+  ['lmdb\.h']='src/engine/ src/state/'
   ['boost/(asio|beast)']='src/net/tcp/asio.hpp include/flotilla/asio.hpp examples/web.cpp lib/http/'
   ['boost/']='src/ include/flotilla/asio.hpp examples/web.cpp lib/http/ lib/redis/types/payload.cpp lib/redis/resp/sum.cpp'
   ['http/']='lib/http/'
@@ -94,7 +97,7 @@ check() {
   check_messages
   check_releases
   local folder files file line number text target
-  for folder in include/flotilla lib examples src/base src/encoding src/files src/raft src/log src/state src/convert src/journal src/net src/services src/client src/datadir src/repair src/member src/db src/cli src/testing; do
+  for folder in include/flotilla lib examples src/base src/encoding src/files src/raft src/log src/commands src/engine src/state src/schema src/convert src/journal src/net src/services src/client src/datadir src/repair src/member src/db src/cli src/testing; do
     [ -d "$root/$folder" ] || continue
     local may
     may=" $(allowed $folder) "
@@ -167,7 +170,7 @@ check_releases() {
   done < <(cd "$root" && grep -rnE --include='*.[ch]pp' "^([^/]|/[^/])*($names)" include lib src | cut -d : -f 1,2 | grep -vE "$homes")
 }
 
-# LMDB's own writes can fail on a sound database (src/state/lmdb/writes.hpp).
+# LMDB's own writes can fail on a sound database (src/engine/lmdb/writes.hpp).
 check_writes() {
   local line
   while IFS= read -r line; do
@@ -186,7 +189,7 @@ self_test() {
   # Global: the trap outlives this function.
   scratch=$(mktemp -d) || exit 1
   trap 'rm -rf "$scratch"' EXIT
-  mkdir -p "$scratch"/{include/flotilla,lib,src/{base,encoding,db/{threads,queries},files,raft,log,state,net,services,datadir,repair,member/{driver,leader}}}
+  mkdir -p "$scratch"/{include/flotilla,lib,src/{base,encoding,db/{threads,queries},files,raft,log,commands,engine,state,schema,net,services,datadir,repair,member/{driver,leader}}}
   local -a planted=(
     'src/base/a.hpp|#include "raft/core.hpp"'
     'src/raft/a.cpp|#include "log/log.hpp"'
@@ -196,6 +199,9 @@ self_test() {
     'src/net/b.cpp|#include <boost/asio.hpp>'
     'src/files/a.hpp|#include "raft/entry.hpp"'
     'src/services/a.cpp|#include "member/node.hpp"'
+    'src/engine/a.cpp|#include "state/store.hpp"'
+    'src/state/d.cpp|#include "schema/program.hpp"'
+    'src/base/b.cpp|#include "commands/declarations.hpp"'
     'src/state/a.cpp|#include "member/node.hpp"'
     'src/state/b.cpp|mdb_put(txn, dbi, &key, &value, 0);'
     'src/member/a.cpp|#include "a.hpp"'

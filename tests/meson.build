@@ -64,10 +64,12 @@ test('spin', find_program('spin/run.sh'), suite: ['system', 'release'], timeout:
   env: {'TEST_APT': 'gcc spin'})
 
 subdir('base')
+subdir('commands')
 subdir('raft')
 subdir('sim/core')
 subdir('files')
 subdir('log')
+subdir('engine')
 subdir('state')
 subdir('net')
 subdir('bench')

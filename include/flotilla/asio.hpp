@@ -52,7 +52,7 @@
 #include <boost/asio.hpp>
 
 #include "flotilla/db.hpp"
-#include "flotilla/detail/confirmation.hpp"
+#include "flotilla/detail/host.hpp"
 #include "flotilla/stream.hpp"
 
 namespace boost::beast {
@@ -378,11 +378,11 @@ class AsioSubscription {
       if (!next || !next->view) return end(std::move(next));
       // This view is newer than that of the news, so it may not be confirmed yet.
       const auto held = std::make_shared<Changes>(std::move(*next));
-      detail::when_confirmed(db_, detail::SeenState::of(*held->view),
-                             [weak = this->weak_from_this(), held](const Result<void>& confirmed) {
-                               if (const auto self = weak.lock())
-                                 self->end(confirmed.map([&] { return std::move(*held); }));
-                             });
+      detail::Host(db_).when_confirmed(detail::SeenState::of(*held->view),
+                                       [weak = this->weak_from_this(), held](const Result<void>& confirmed) {
+                                         if (const auto self = weak.lock())
+                                           self->end(confirmed.map([&] { return std::move(*held); }));
+                                       });
     }
 
    private:

@@ -28,6 +28,7 @@
 #include <utility>
 #include <vector>
 
+#include "flotilla/detail/closure.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/types.hpp"
 
@@ -53,7 +54,8 @@ class Query;  // model/query.hpp
 }  // namespace model
 
 namespace detail {
-struct Declarations;  // detail/declaration.hpp
+struct Declarations;      // detail/declaration.hpp
+struct CommandSignature;  // typed.hpp
 
 template <class T>
 concept IsDeclaration = requires(const T& table) {
@@ -118,6 +120,10 @@ using QueryFn = std::function<Result<Bytes>(const ReadTxn&, const Args&)>;
 namespace detail {
 /// The query that model::sql registers.
 inline constexpr std::string_view sql_query = "__sql";
+
+/// These return a function that passes the object of `closure` to `call`.
+CommandFn function_of(Result<Bytes> (*call)(void*, WriteTxn&, const Args&), Closure closure);
+model::QueryFn function_of(Result<Bytes> (*call)(void*, const ReadTxn&, const Args&), Closure closure);
 }  // namespace detail
 
 /// A command throws this if it cannot run in this process, but may run in others, for example because a plugin is not
@@ -195,12 +201,11 @@ class Commands {
   /// declared result or a Result of it.
   template <class Signature, class F>
   Commands& add(const Command<Signature>& command, F run) {
-    return add(command, 1, std::move(run));
+    return add_typed(command.signature(), 1, false, command.function(static_cast<F&&>(run)));
   }
   template <class Signature, class F>
   Commands& add(const Command<Signature>& command, unsigned version, F run) {
-    return insert(std::string(command.name()), version,
-                  {command.function(std::move(run)), false, command.named_types()});
+    return add_typed(command.signature(), version, false, command.function(static_cast<F&&>(run)));
   }
   /// Registers a command that only removes data, or writes nothing. Such commands are accepted even if the database has
   /// no room for other commands (Errc::map_full, Options::state_bytes_max), so that an application can always make
@@ -209,12 +214,11 @@ class Commands {
   Commands& add_removing(std::string name, unsigned version, CommandFn run);
   template <class Signature, class F>
   Commands& add_removing(const Command<Signature>& command, F run) {
-    return add_removing(command, 1, std::move(run));
+    return add_typed(command.signature(), 1, true, command.function(static_cast<F&&>(run)));
   }
   template <class Signature, class F>
   Commands& add_removing(const Command<Signature>& command, unsigned version, F run) {
-    return insert(std::string(command.name()), version,
-                  {command.function(std::move(run)), true, command.named_types()});
+    return add_typed(command.signature(), version, true, command.function(static_cast<F&&>(run)));
   }
   /// Registers tables and sequences of model.hpp, or model::tokens.
   template <class First, class... More>
@@ -324,6 +328,7 @@ class Commands {
 
  private:
   friend struct detail::Declarations;
+  Commands& add_typed(const detail::CommandSignature& signature, unsigned version, bool removes, CommandFn&& run);
   const Version* version_of(std::string_view name, unsigned version) const;
 
   std::map<std::string, Versions, std::less<>> commands_;

@@ -160,6 +160,11 @@ template <class T>
 concept IsTuple = !IsSequence<T> && requires {
   std::tuple_size<T>::value;
 };
+template <class T, std::size_t... I>
+std::type_identity<std::tuple<std::tuple_element_t<I, T>...>> element_types(std::index_sequence<I...>);
+/// The std::tuple with the elements of a pair or a tuple.
+template <class T>
+using ElementTypes = typename decltype(element_types<T>(std::make_index_sequence<std::tuple_size_v<T>>()))::type;
 template <class T>
 concept IsUnordered = requires {
   typename T::hasher;
@@ -211,7 +216,7 @@ constexpr bool is_value(unsigned depth) {
     return std::is_default_constructible_v<T> && !IsOptional<StoredAs<T>> &&
            (depth > 4 || is_value<StoredAs<T>>(depth + 1));
   } else if constexpr (IsVariant<T>) {
-    return depth > 4 || are_values(std::type_identity<typename Alternatives<T>::type>(), depth + 1);
+    return depth > 4 || detail::are_values(std::type_identity<typename Alternatives<T>::type>(), depth + 1);
   } else if constexpr (std::is_arithmetic_v<T> || std::is_enum_v<T> || IsText<T> || IsDuration<T> || IsTime<T>) {
     return IsText<T> || sizeof(T) <= 8;
   } else if constexpr (IsUnordered<T> || has_own_state<T>()) {
@@ -222,12 +227,24 @@ constexpr bool is_value(unsigned depth) {
     if (IsOptional<T> && IsOptional<typename T::value_type>) return false;
     return depth > 4 || is_value<typename T::value_type>(depth + 1);
   } else if constexpr (IsTuple<T>) {
-    return depth > 4 || are_values(std::type_identity<decltype(std::tuple_cat(std::declval<T>()))>(), depth + 1);
+    return depth > 4 || detail::are_values(std::type_identity<ElementTypes<T>>(), depth + 1);
   } else if constexpr (IsStructure<T>) {
-    return depth > 4 || are_values(std::type_identity<FieldTypes<T>>(), depth + 1);
+    return depth > 4 || detail::are_values(std::type_identity<FieldTypes<T>>(), depth + 1);
   } else {
     return false;
   }
+}
+
+template <class... T>
+constexpr bool has_optional(std::type_identity<std::tuple<T...>>) {
+  return (IsOptional<T> || ...);
+}
+
+/// Whether T is a structure that is always written as the list of all its fields.
+template <class T>
+constexpr bool has_fixed_fields() {
+  if constexpr (IsStructure<T> && !HasFieldNames<T>) return !detail::has_optional(std::type_identity<FieldTypes<T>>());
+  return false;
 }
 
 /// The number of fields of a structure, without the empty std::optional ones at its end.
@@ -312,6 +329,8 @@ void encode(ValueWriter& out, const T& value, unsigned depth = 0) {
   } else if constexpr (IsTuple<T>) {
     out.list(std::tuple_size_v<T>);
     std::apply([&](const auto&... elements) { (encode(out, elements, depth), ...); }, value);
+  } else if constexpr (has_fixed_fields<T>()) {
+    with_fields(value, [&](const auto&... fields) { out.list(sizeof...(fields)), (encode(out, fields, depth), ...); });
   } else {
     static_assert(HasFieldNames<T> || IsStructure<T>, "this type cannot be encoded; encoding.hpp lists those that can");
     const std::size_t count = fields_to_write(value);

@@ -190,12 +190,16 @@ struct Unfiltered;  // see detail/cause.hpp
 /// next.
 class Error {
  public:
-  Error(Errc code, std::string message) : code_(make_error_code(code)), message_(std::move(message)) {}
-  Error(std::error_code code, std::string message) : code_(code), message_(std::move(message)) {}
+  Error(Errc code, std::string message);
+  Error(std::error_code code, std::string message);
   explicit Error(Errc code);
   /// For the library.
-  Error(std::error_code code, std::string message, detail::CauseSet causes)
-      : code_(code), message_(std::move(message)), causes_(causes) {}
+  Error(std::error_code code, std::string message, detail::CauseSet causes);
+  Error(const Error& other);
+  Error(Error&& other) noexcept;
+  Error& operator=(const Error& other);
+  Error& operator=(Error&& other) noexcept;
+  ~Error();
 
   /// Returns the code as an Errc, for use in a `switch`. An error from the operating system becomes io_error.
   Errc errc() const noexcept {

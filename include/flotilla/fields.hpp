@@ -43,14 +43,33 @@ concept HasFieldTuple = requires {
   typename std::tuple_size<decltype(T::flotilla_fields)>::type;
 };
 
-template <class T, std::size_t Count = fields_max + 1>
+/// The quick way, for a structure whose fields may all be left out.
+template <class T, std::size_t Count>
+constexpr std::size_t count_upward() {
+  if constexpr (Count > fields_max || !takes_fields<T>(std::make_index_sequence<Count + 1>())) {
+    return Count;
+  } else {
+    return count_upward<T, Count + 1>();
+  }
+}
+
+template <class T, std::size_t Count>
+constexpr std::size_t count_downward() {
+  if constexpr (Count == 0 || takes_fields<T>(std::make_index_sequence<Count>())) {
+    return Count;
+  } else {
+    return count_downward<T, Count - 1>();
+  }
+}
+
+template <class T>
 constexpr std::size_t count_fields() {
   if constexpr (HasFieldTuple<T>) {
     return std::tuple_size_v<decltype(T::flotilla_fields)>;
-  } else if constexpr (Count == 0 || takes_fields<T>(std::make_index_sequence<Count>())) {
-    return Count;
+  } else if constexpr (takes_fields<T>(std::index_sequence<>())) {
+    return count_upward<T, 0>();
   } else {
-    return count_fields<T, Count - 1>();
+    return count_downward<T, fields_max + 1>();
   }
 }
 

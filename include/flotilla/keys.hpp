@@ -91,9 +91,9 @@ constexpr bool is_key() {
   } else if constexpr (IsTime<T>) {
     return is_key<typename T::duration>();
   } else if constexpr (IsTuple<T>) {
-    return are_keys(std::type_identity<decltype(std::tuple_cat(std::declval<T>()))>());
+    return detail::are_keys(std::type_identity<ElementTypes<T>>());
   } else if constexpr (IsStructure<T> && !IsOptional<T>) {
-    return are_keys(std::type_identity<FieldTypes<T>>());
+    return detail::are_keys(std::type_identity<FieldTypes<T>>());
   } else {
     return false;
   }

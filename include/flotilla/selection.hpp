@@ -46,22 +46,24 @@ class Rejected : public std::runtime_error {
 template <class V>
 class Found {
  public:
-  explicit Found(V row) : row_(std::move(row)) {}
+  explicit Found(V row) : row_(std::move(row)), has_row_(true) {}
   /// Makes a missing row. The arguments are kept for the error.
   Found(std::string_view table, Bytes key) : table_(table), key_(std::move(key)) {}
 
-  bool has_value() const noexcept { return row_.has_value(); }
+  bool has_value() const noexcept { return has_row_; }
   explicit operator bool() const noexcept { return has_value(); }
-  operator std::optional<V>() const& { return row_; }         // NOLINT: meant to be implicit
-  operator std::optional<V>() && { return std::move(row_); }  // NOLINT
+  operator std::optional<V>() const& {
+    return has_row_ ? std::optional<V>(row_) : std::nullopt;
+  }  // NOLINT: meant to be implicit
+  operator std::optional<V>() && { return has_row_ ? std::optional<V>(std::move(row_)) : std::nullopt; }  // NOLINT
 
   const V& value() const& {
-    if (!row_) detail::throw_missing(table_, key_);
-    return *row_;
+    if (!has_row_) detail::throw_missing(table_, key_);
+    return row_;
   }
   V value() && {
-    if (!row_) detail::throw_missing(table_, key_);
-    return std::move(*row_);
+    if (!has_row_) detail::throw_missing(table_, key_);
+    return std::move(row_);
   }
   V value() const&& { return value(); }
   const V& operator*() const& { return value(); }
@@ -73,14 +75,15 @@ class Found {
                   "in a loop, this would refer to a row that is gone: write at(key).field or value().field");
     return nullptr;
   }
-  V value_or(V other) const& { return row_ ? *row_ : other; }
-  V value_or(V other) && { return std::move(row_ ? *row_ : other); }
+  V value_or(V other) const& { return has_row_ ? row_ : other; }
+  V value_or(V other) && { return std::move(has_row_ ? row_ : other); }
 
-  friend bool operator==(const Found& found, std::nullopt_t) { return !found.row_; }
-  friend bool operator==(const Found& found, const V& row) { return found.row_ == row; }
+  friend bool operator==(const Found& found, std::nullopt_t) { return !found.has_row_; }
+  friend bool operator==(const Found& found, const V& row) { return found.has_row_ && found.row_ == row; }
 
  private:
-  std::optional<V> row_;
+  V row_ = V();  // a std::optional would cost the compiler thirty functions for each type
+  bool has_row_ = false;
   std::string_view table_;
   Bytes key_;
 };

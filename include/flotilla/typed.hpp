@@ -53,13 +53,13 @@
 #include "flotilla/command.hpp"
 #include "flotilla/detail/key_parts.hpp"
 #include "flotilla/detail/member_names.hpp"
-#include "flotilla/detail/type_text.hpp"
+#include "flotilla/detail/pack.hpp"
+#include "flotilla/detail/type_info.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/keys.hpp"
 #include "flotilla/schema.hpp"
 #include "flotilla/selection.hpp"
-#include "flotilla/shape.hpp"
 #include "flotilla/txn.hpp"
 #include "flotilla/types.hpp"
 
@@ -101,20 +101,35 @@ constexpr bool has_view() {
   } else if constexpr (IsConverted<T>) {
     return false;
   } else if constexpr (IsVariant<T>) {
-    return any_has_view<T, Outer...>(std::type_identity<typename Alternatives<T>::type>());
+    return detail::any_has_view<T, Outer...>(std::type_identity<typename Alternatives<T>::type>());
   } else if constexpr (IsOptional<T> || IsSequence<T> || IsMap<T>) {
     return has_view<typename T::value_type, T, Outer...>();
   } else if constexpr (IsTuple<T>) {
-    return any_has_view<T, Outer...>(std::type_identity<decltype(std::tuple_cat(std::declval<T>()))>());
+    return detail::any_has_view<T, Outer...>(std::type_identity<ElementTypes<T>>());
   } else if constexpr (IsStructure<T>) {
-    return any_has_view<T, Outer...>(std::type_identity<FieldTypes<T>>());
+    return detail::any_has_view<T, Outer...>(std::type_identity<FieldTypes<T>>());
   } else {
     return false;
   }
 }
 
-template <class... Given, class R, class Txn, class... Taken>
-constexpr bool any_narrows(std::type_identity<std::function<R(Txn, Taken...)>>) {
+/// The parameters of a function, or of an object with a single call operator that is no template.
+template <class R, class... P>
+std::tuple<P...>* parameters_of(R (*)(P...));
+template <class R, class F, class... P>
+std::tuple<P...>* parameters_of(R (F::*)(P...));
+template <class R, class F, class... P>
+std::tuple<P...>* parameters_of(R (F::*)(P...) const);
+template <class F>
+auto parameters_of(const F&) -> decltype(detail::parameters_of(&F::operator()));
+
+template <class F>
+concept HasKnownParameters = requires(F run) {
+  detail::parameters_of(run);
+};
+
+template <class... Given, class Txn, class... Taken>
+constexpr bool any_narrows(std::tuple<Txn, Taken...>*) {
   if constexpr (sizeof...(Given) == sizeof...(Taken)) return (narrows<Given, std::remove_cvref_t<Taken>>() || ...);
   return false;
 }
@@ -122,9 +137,8 @@ constexpr bool any_narrows(std::type_identity<std::function<R(Txn, Taken...)>>) 
 /// Whether a command function has a parameter that cannot hold every value of its argument. Templates are not examined.
 template <class F, class... Given>
 constexpr bool narrows_arguments() {
-  if constexpr (requires(F run) { std::function(run); }) {
-    return any_narrows<Given...>(std::type_identity<decltype(std::function(std::declval<F>()))>());
-  }
+  if constexpr (HasKnownParameters<F>)
+    return detail::any_narrows<Given...>(decltype(detail::parameters_of(std::declval<F>()))());
   return false;
 }
 
@@ -133,46 +147,68 @@ template <class R, class F, class Txn, class... P>
 constexpr bool returns() {
   if constexpr (std::is_invocable_v<F&, Txn&, P&...>) {
     using Returned = std::invoke_result_t<F&, Txn&, P&...>;
-    return std::is_same_v<Returned, R> ||
-           (std::is_convertible_v<Returned, Result<R>> && !LosesMeaning<std::decay_t<Returned>, R>);
+    if constexpr (std::is_same_v<Returned, R>) {  // spares the compiler a Result<R>
+      return true;
+    } else {
+      return std::is_convertible_v<Returned, Result<R>> && !LosesMeaning<std::decay_t<Returned>, R>;
+    }
   } else {
     return false;
   }
 }
 
-template <class R, class F, class Txn, class... P>
-Result<Bytes> run_and_encode(F& run, Txn& txn, P&... values) {
-  if constexpr (std::is_void_v<decltype(run(txn, values...))>) {
-    run(txn, values...);
-  } else {
-    auto given = run(txn, values...);
-    if (!can_hold<R>(given))
-      return fail(Errc::command_failed, "the result does not fit the type that the Command declares");
-    Result<R> returned = std::move(given);
-    if (!returned) return fail(std::move(returned.error()));
-    if constexpr (!std::is_void_v<R>) return encode_value(*returned);
-  }
+/// A Command without its C++ types.
+struct CommandSignature {
+  std::string_view name;
+  TypeList parameters;
+  const TypeInfo* result;
+  const char* const* parameter_names = nullptr;  ///< nullptr, or one for each parameter, which may be nullptr
+
+  CommandTypes types() const;
+};
+
+/// Returns the error of a call whose argument does not fit `shape`. It names the wrong part. The first argument has
+/// number 1.
+Error wrong_argument(std::size_t number, std::string_view shape, std::string_view argument);
+/// The same for a call of a typed command. `wrong` is 0 if the number of arguments is wrong.
+Result<Bytes> wrong_arguments(const Args& args, TypeList parameters, std::size_t wrong);
+
+/// Encodes what a function has returned, if that is not simply an R.
+template <class R, class Given>
+Result<Bytes> encode_result(Given given) {
+  if (!can_hold<R>(given))
+    return fail(Errc::command_failed, "the result does not fit the type that the Command declares");
+  Result<R> returned = std::move(given);
+  if (!returned) return fail(std::move(returned.error()));
+  if constexpr (!std::is_void_v<R>) return encode_value(*returned);
   return Bytes();
 }
 
-template <class... P, std::size_t... I>
-Result<void> decode_arguments(const Args& args, std::tuple<P...>& values, std::index_sequence<I...>) {
-  if (auto count = args.expect(sizeof...(P)); !count) return count;
-  std::size_t wrong = 0;
-  const bool right = ((decode_value(args[I], std::get<I>(values)) || (wrong = I + 1, false)) && ...);
-  if (right) return {};
-  const std::string shapes[] = {std::string(), shape_of<P>()...};
-  return fail(wrong_argument(wrong, shapes[wrong], args[wrong - 1]));
-}
+template <class R, class Values>
+struct TypedCall;
 
-/// Runs the function of a typed command or query.
-template <class R, class... P, class F, class Txn>
-Result<Bytes> run_typed(F& run, Txn& txn, const Args& args) {
-  std::tuple<P...> values{};
-  if (auto decoded = detail::decode_arguments(args, values, std::index_sequence_for<P...>()); !decoded)
-    return fail(decoded.error());
-  return std::apply([&](P&... value) { return detail::run_and_encode<R>(run, txn, value...); }, values);
-}
+template <class R, std::size_t... I, class... P>
+struct TypedCall<R, PackOf<std::index_sequence<I...>, P...>> {
+  /// Decodes the arguments of a command, a query or a hint, and runs its function, which is an F.
+  template <class F, class Txn>
+  static Result<Bytes> run(void* function, Txn& txn, const Args& args) {
+    [[maybe_unused]] Pack<P...> values{{P()}...};
+    std::size_t wrong = 0;
+    if (args.size() != sizeof...(P) ||
+        !((decode_value(args[I], values.Slot<I, P>::value) || (wrong = I + 1, false)) && ...))
+      return wrong_arguments(args, type_list<P...>, wrong);
+    F& given = *static_cast<F*>(function);
+    using Returned = std::remove_cvref_t<decltype(given(txn, values.Slot<I, P>::value...))>;
+    if constexpr (std::is_void_v<Returned>) {
+      given(txn, values.Slot<I, P>::value...);
+      return Bytes();
+    } else if constexpr (std::is_same_v<Returned, R>) {
+      return encode_value(given(txn, values.Slot<I, P>::value...));
+    } else {
+      return encode_result<R>(given(txn, values.Slot<I, P>::value...));
+    }
+  }
+};
 
 template <class R>
 Result<R> decode_result(const Result<Bytes>& called) {
@@ -259,13 +295,13 @@ concept TakesCopy = requires {
 template <class V, class F>
 void change_row(V& row, F& change) {
   constexpr bool takes_copy = [] {
-    if constexpr (requires(F & function) { std::function(function); }) {
+    if constexpr (HasKnownParameters<F>) {
       return std::is_invocable_v<F&, V&&>;
     } else {
 #ifdef FLOTILLA_CONST_ROWS
       return TakesCopy<F, V>;
 #else
-      return false;  // a correct program for an earlier release may only look at its copy
+      return false;  // it may only look at its copy
 #endif
     }
   }();
@@ -323,19 +359,11 @@ class Command<R(P...)> {
   [[nodiscard]] static Result<R> result(const Result<Bytes>& called) { return detail::decode_result<R>(called); }
 
   static CommandTypes types() {
-    CommandTypes types{{schema_of<P>()...}, schema_of<R>(), detail::shape_of<P...>(), {detail::type_text<P>()...}};
-    types.parameter_meanings = {detail::meaning_text<P>()...};
-    if constexpr (!std::is_void_v<R>) types.result_type = detail::type_text<R>();
-    if constexpr (!std::is_void_v<R>) types.result_meaning = detail::meaning_text<R>();
-    return types;
+    return detail::CommandSignature{{}, detail::type_list<P...>, &detail::type_info<R>()}.types();
   }
-  /// Returns types() with the names of the parameters.
-  CommandTypes named_types() const {
-    CommandTypes named = types();
-    for (const char* const name : parameters_) {
-      if (name != nullptr) named.parameter_names.emplace_back(name);
-    }
-    return named;
+  /// For the library.
+  detail::CommandSignature signature() const {
+    return {name_, detail::type_list<P...>, &detail::type_info<R>(), parameters_};
   }
   /// Wraps `run` in a command function. If a call has the wrong number of arguments, or an argument of the wrong type,
   /// it fails with invalid_argument on every member, and `run` is not called. If `run` returns an integer that does not
@@ -353,9 +381,8 @@ class Command<R(P...)> {
       static_assert(
           !detail::narrows_arguments<F, P...>(),
           "a parameter of this function cannot hold every number that the Command declares: use the same type");
-      return [run = std::move(run)](WriteTxn& txn, const Args& args) mutable {
-        return detail::run_typed<R, P...>(run, txn, args);
-      };
+      return detail::function_of(&detail::TypedCall<R, detail::Pack<P...>>::template run<F, WriteTxn>,
+                                 detail::Closure(new F(static_cast<F&&>(run))));
     } else {
       return {};  // so that the assertion is the only error
     }
@@ -367,9 +394,8 @@ class Command<R(P...)> {
     static_assert(fits, "the hint of a Command takes a Commands::Keys& and all of the declared parameters");
     if constexpr (fits) {
       return [name_keys = std::move(name_keys)](Commands::Keys& keys, const Args& args) mutable {
-        std::tuple<P...> values{};
-        if (detail::decode_arguments(args, values, std::index_sequence_for<P...>()))
-          std::apply([&](P&... value) { name_keys(keys, value...); }, values);
+        auto call = [&](Commands::Keys& given, P&... values) { name_keys(given, values...); };
+        static_cast<void>(detail::TypedCall<void, detail::Pack<P...>>::template run<decltype(call)>(&call, keys, args));
       };
     } else {
       return {};
@@ -378,7 +404,7 @@ class Command<R(P...)> {
 
  private:
   std::string_view name_;
-  std::array<const char*, sizeof...(P)> parameters_ = {};
+  const char* parameters_[sizeof...(P) + 1] = {};
 };
 
 /// A std::future for the result of a typed command. Move-only.

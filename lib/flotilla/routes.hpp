@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "flotilla/command_line.hpp"
-#include "flotilla/detail/type_text.hpp"
+#include "flotilla/detail/type_info.hpp"
 #include "flotilla/detail/type_tree.hpp"
 #include "flotilla/http.hpp"
 #include "flotilla/model/query.hpp"

@@ -23,7 +23,7 @@
 #include <variant>
 #include <vector>
 
-#include "flotilla/detail/type_text.hpp"
+#include "flotilla/detail/type_info.hpp"
 #include "flotilla/model/query.hpp"
 
 namespace flotilla::sql {
@@ -77,7 +77,7 @@ std::string to_json(const Rows& rows);
 /// Also has "types", after the columns.
 std::string described_json(const DescribedRows& rows);
 
-class Record;  // lib/sql/record.hpp
+class Record;  // lib/sql/values/record.hpp
 
 }  // namespace flotilla::sql
 

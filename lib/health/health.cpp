@@ -36,6 +36,10 @@ std::string what_restores_a_majority(const Assessment& facts) {
            "members the same secret. Replace any certificate that has expired. Do not recover the cluster, unless "
            "they are intruders.";
   }
+  if (std::any_of(facts.answers.begin(), facts.answers.end(), runs_another_release)) {
+    return "Other members run another release, and they may have a majority. Start all members with the same "
+           "release. Do not recover the cluster.";
+  }
   if (std::ranges::any_of(facts.health.members, &MemberHealth::foreign)) {
     return "Other members now belong to another cluster, which may have replaced this one. Read about them below "
            "before you start or recover anything.";

@@ -129,6 +129,8 @@ Finding judge_silent(const Assessment& facts, const MemberInfo& info) {
                        : "If it runs, correct its secret or certificates, and do not replace it. If only "
                          "a proxy answers there, start the member again, or replace it."};
   }
+  if (answer != nullptr && runs_another_release(*answer))
+    return Problem{std::move(what), "It runs, so do not replace it. Start it with the same release as the others."};
   if (facts.follows_unseen_leader() && std::ranges::count(facts.best.unreachable, info.id) == 0) {
     return Problem{fmt::format("{} But {} is connected to it.", what, own_address(facts.best)),
                    "It probably runs, so do not replace it. Ask from a machine that reaches it."};

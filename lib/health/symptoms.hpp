@@ -142,6 +142,10 @@ inline bool refuses_the_secret(const MemberAnswer& answer) {
   return !answer.status && detail::cause_of(answer.status.error()).has(detail::Cause::credentials);
 }
 
+inline bool runs_another_release(const MemberAnswer& answer) {
+  return !answer.status && answer.status.error() == Errc::version_unsupported;
+}
+
 /// Whether the member knows that data differs, and that no majority has decided which is right.
 inline bool reports_dispute(const MemberHealth& member) {
   return member.status && member.status->diverged &&

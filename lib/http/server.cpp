@@ -9,9 +9,7 @@
 
 #include "common/access.hpp"
 #include "flotilla/detail/cause.hpp"
-#include "flotilla/detail/end_users.hpp"
-#include "flotilla/detail/handler_jobs.hpp"
-#include "flotilla/detail/request_report.hpp"
+#include "flotilla/detail/host.hpp"
 #include "flotilla/http.hpp"
 #include "http/application/visit.hpp"
 #include "http/exchange/authenticator.hpp"
@@ -76,13 +74,13 @@ void report(const Connection& connection, const Arrival& arrival, unsigned statu
     route = std::string(arrival.parser.get().method_string()).append(" ").append(arrival.routing.path);
   const bool is_challenge = status == static_cast<unsigned>(beast::status::unauthorized) &&
                             arrival.parser.get().count(beast::field::authorization) == 0;
-  detail::count_request(connection.db, route, status, is_challenge, time);
+  detail::Host(connection.db).count_request(route, status, is_challenge, time);
   if (!connection.options.log_requests) return;
   const model::Caller& caller = arrival.visit ? arrival.visit->caller : arrival.caller;
-  detail::log_request(connection.db,
-                      fmt::format("request route={} status={} ms={:.3f} client={} caller={}", json_text(route), status,
-                                  std::chrono::duration<double, std::milli>(time).count(),
-                                  json_text(connection.client.stream().remote()), json_text(caller.name())));
+  detail::Host(connection.db)
+      .log(LogLevel::info, fmt::format("request route={} status={} ms={:.3f} client={} caller={}", json_text(route),
+                                       status, std::chrono::duration<double, std::milli>(time).count(),
+                                       json_text(connection.client.stream().remote()), json_text(caller.name())));
 }
 
 Reply refusal(beast::status status, std::string_view why) {
@@ -213,7 +211,7 @@ void warn_of(const Connection& connection, const std::optional<Objection>& objec
   const auto now = std::chrono::steady_clock::now();
   auto due = connection.next_warning.load();
   if (now >= due && connection.next_warning.compare_exchange_strong(due, now + std::chrono::minutes(1)))
-    detail::log_handler_error(connection.db, "an HTTP request was refused: " + objection->why, LogLevel::warning);
+    detail::Host(connection.db).log(LogLevel::warning, "an HTTP request was refused: " + objection->why);
 }
 
 /// Finds the route and the caller from the header. Returns the refusal, if there is one.
@@ -410,7 +408,8 @@ Result<void> start_server(DB& db, HttpOptions options, std::unique_ptr<const App
   });
   if (!served) return served;
   detail::mark_http_service(db.streams(), 'G');
-  if (server->application && server->application->settings().uses_web_json) detail::require_utf8_from_end_users(db);
+  if (server->application && server->application->settings().uses_web_json)
+    detail::Host(db).require_utf8_from_end_users();
   return {};
 }
 

@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 #include <sqlite3.h>
 
-#include "flotilla/detail/reading.hpp"
-#include "sql/engine.hpp"
+#include "flotilla/detail/running_query.hpp"
+#include "sql/sqlite/engine.hpp"
 
 namespace flotilla::sql {
 namespace {
@@ -119,7 +119,7 @@ class SentRows final : public EncodedRows {
     if (txn_.error()) throw std::runtime_error(txn_.error()->message());
     const Bytes part = take();
     const auto give_up = std::chrono::steady_clock::now() + stall_max;
-    while (budget.restart_clock(), budget.check(), !detail::Reading::offer_part(txn_, part)) {
+    while (budget.restart_clock(), budget.check(), !detail::RunningQuery(txn_).offer_part(part)) {
       if (std::chrono::steady_clock::now() > give_up) throw std::runtime_error("the output has taken nothing for 30 s");
       std::this_thread::sleep_for(std::chrono::milliseconds(1));
     }
@@ -142,7 +142,7 @@ Result<Rows> run(const ReadTxn& txn, std::string_view text, const std::vector<Va
 
 Result<Bytes> answer(const ReadTxn& txn, std::string_view text, std::span<const Value> parameters, const Limits& limits,
                      bool wants_types) {
-  if (SentRows sent(txn); detail::Reading::takes_parts(txn))
+  if (SentRows sent(txn); detail::RunningQuery(txn).takes_parts())
     return execute(txn, {text, parameters, limits, true}, sent).map([] { return Bytes(); });
   EncodedRows rows(wants_types, wants_types ? LongDecimals::digits : LongDecimals::doubles);
   return execute(txn, {text, parameters, limits, true}, rows).map([&] { return rows.take(); });

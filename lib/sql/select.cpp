@@ -8,8 +8,8 @@
 #include "encoding/typed_value.hpp"
 #include "flotilla/detail/value_text.hpp"
 #include "flotilla/model/decimal.hpp"
-#include "sql/engine.hpp"
-#include "sql/number.hpp"
+#include "sql/sqlite/engine.hpp"
+#include "sql/values/number.hpp"
 
 namespace flotilla::sql {
 namespace {

@@ -277,35 +277,42 @@ void describe_parts(const Object& parts, const std::shared_ptr<const Formats>& f
       throw Mistake(part.label, "the name of a part must not be empty, or that of an edit");
     reader.add(part.name, Object(part.value, "the part " + quoted_name(part.name)));
   }
-  // Returns a function that decodes a stored pair once, and fills one list for each of `all`.
-  const auto computing = [&, key_type = targets.at(table.name).key](std::vector<AddKeys> all) {
-    return [all = std::move(all), formats, key_type, name = table.name, key_text = table.key_type](
-               std::string_view key, std::string_view row, std::vector<Bytes>* lists) {
-      try {
-        const Bytes key_value = key_type.kind == "struct" ? value_of_stored_key(key_type, key) : Bytes();
-        const Bytes newest = in_newest_format(*formats, row);
-        const Fields fields{key_value.empty() ? std::vector<std::string_view>() : elements_of(key_value),
-                            fields_of(formats->back().row, newest)};
-        for (std::size_t at = 0; at < all.size(); ++at) {
-          if (all[at]) all[at](fields, lists[at]);
-        }
-      } catch (...) {
-        detail::throw_unreadable(name, key_text, key);
-      }
+  // Decodes a stored pair once, and passes its fields to `use`.
+  const auto with_fields = [formats, key_type = targets.at(table.name).key, name = table.name,
+                            key_text = table.key_type](std::string_view key, std::string_view row, const auto& use) {
+    try {
+      const Bytes key_value = key_type.kind == "struct" ? value_of_stored_key(key_type, key) : Bytes();
+      const Bytes newest = in_newest_format(*formats, row);
+      use(Fields{key_value.empty() ? std::vector<std::string_view>() : elements_of(key_value),
+                 fields_of(formats->back().row, newest)});
+    } catch (...) {
+      detail::throw_unreadable(name, key_text, key);
+    }
+  };
+  const auto computing = [&](const AddKeys& add) {
+    return [with_fields, add](std::string_view key, std::string_view row, std::vector<Bytes>& keys) {
+      with_fields(key, row, [&](const Fields& fields) {
+        if (add) add(fields, keys);
+      });
     };
   };
-  const auto computing_one = [&](const AddKeys& one) {
-    return [add = computing({one})](std::string_view key, std::string_view row, std::vector<Bytes>& keys) {
-      add(key, row, &keys);
-    };
-  };
-  std::vector<AddKeys> all = reader.of_indexes;
-  for (std::size_t at = 0; at < all.size(); ++at) {
-    if (all[at]) table.indexes[at].add_keys = computing_one(all[at]);
+  for (std::size_t at = 0; at < table.indexes.size(); ++at) {
+    if (reader.of_indexes[at]) table.indexes[at].add_keys = computing(reader.of_indexes[at]);
   }
   for (std::size_t at = 0; at < table.rules.size(); ++at)
-    table.rules[at].add_rule_keys = computing_one(all.emplace_back(reader.of_rules[at]));
-  if (!all.empty()) table.add_all_keys = computing(std::move(all));
+    table.rules[at].add_rule_keys = computing(reader.of_rules[at]);
+  if (table.indexes.empty() && table.rules.empty()) return;
+  table.add_all_keys = [with_fields, of_indexes = reader.of_indexes, of_rules = reader.of_rules](
+                           std::string_view key, std::string_view row, detail::RowKeys& keys) {
+    with_fields(key, row, [&](const Fields& fields) {
+      for (std::size_t at = 0; at < of_indexes.size(); ++at) {
+        if (of_indexes[at]) of_indexes[at](fields, keys.of_indexes[at]);
+      }
+      for (std::size_t at = 0; at < of_rules.size(); ++at) {
+        if (of_rules[at]) of_rules[at](fields, keys.of_rules[at]);
+      }
+    });
+  };
 }
 
 }  // namespace flotilla::table_file

@@ -75,7 +75,7 @@ detail::OriginDeclaration origin_named(const std::string& name, const TypeTree& 
 
 Commands declare_table(const Object::Member& member, const Targets& targets) {
   const Object given = table_in(member);
-  detail::TableDeclaration table{member.name, {}, {}, {}, given.flag("dropped")};
+  detail::TableDeclaration table(member.name, given.flag("dropped"));
   table.is_from_file = true;
   Commands commands;
   if (!is_only_named(given)) {

@@ -99,6 +99,17 @@ detail::CauseSet usual_causes(Errc code) {
 
 }  // namespace
 
+// These are not inline, because every source of a program would have to compile them.
+Error::Error(Errc code, std::string message) : code_(make_error_code(code)), message_(std::move(message)) {}
+Error::Error(std::error_code code, std::string message) : code_(code), message_(std::move(message)) {}
+Error::Error(std::error_code code, std::string message, detail::CauseSet causes)
+    : code_(code), message_(std::move(message)), causes_(causes) {}
+Error::Error(const Error& other) = default;
+Error::Error(Error&& other) noexcept = default;
+Error& Error::operator=(const Error& other) = default;
+Error& Error::operator=(Error&& other) noexcept = default;
+Error::~Error() = default;
+
 Error::Error(Errc code) : Error(code, category().message(static_cast<int>(code)), usual_causes(code)) {}
 
 Error model::Rejected::error() const {

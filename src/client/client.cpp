@@ -30,8 +30,8 @@
 #include "flotilla/model/recorded.hpp"
 #include "net/port/port.hpp"
 #include "net/tcp/socket.hpp"
+#include "schema/migration/driver.hpp"
 #include "services/change.hpp"
-#include "state/migration/driver.hpp"
 
 namespace flotilla {
 namespace detail {

@@ -6,12 +6,12 @@
 
 #include <fmt/format.h>
 
-#include "base/command_label.hpp"
 #include "base/printable.hpp"
+#include "commands/command_label.hpp"
 #include "convert/staged_files.hpp"
+#include "engine/lmdb/catalog.hpp"
+#include "engine/lmdb/writes.hpp"
 #include "state/checkpoints/loaded.hpp"
-#include "state/lmdb/catalog.hpp"
-#include "state/lmdb/writes.hpp"
 #include "state/rows/rows.hpp"
 #include "state/txn/environment.hpp"
 

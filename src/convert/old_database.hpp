@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
+#include "engine/lmdb/checkpoint.hpp"
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
 #include "state/copies/content.hpp"
-#include "state/lmdb/checkpoint.hpp"
 
 namespace flotilla::convert {
 

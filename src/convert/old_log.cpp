@@ -9,8 +9,8 @@
 #include <fmt/format.h>
 
 #include "base/codec.hpp"
-#include "base/command_label.hpp"
 #include "base/crc32c.hpp"
+#include "commands/command_label.hpp"
 #include "convert/old_database.hpp"
 #include "convert/staged_files.hpp"
 #include "log/log.hpp"

@@ -16,7 +16,7 @@ namespace {
 
 /// A member that has voted for an entry must stand by that vote.
 bool is_open(const state::EntryId& id, state::Store& store, log::Log& log) {
-  return !store.safeguards().skipped.contains(id) &&
+  return !store.machine().safeguards().skipped.contains(id) &&
          entry_status_of(id, log, store.applied_index()).value_or(EntryStatus::foreign) == EntryStatus::pending;
 }
 

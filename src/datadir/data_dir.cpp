@@ -8,7 +8,7 @@
 
 namespace flotilla::datadir {
 
-raft::Configuration Opened::newest_configuration() const {
+raft::Configuration Started::newest_configuration() const {
   raft::Configuration newest = restored.configuration;
   for (const raft::Entry& entry : restored.entries) {
     if (entry.type != raft::EntryType::configuration) continue;
@@ -33,18 +33,19 @@ Result<void> DataDir::mark_rolled_back(const std::string& why) {
 }
 
 Result<void> DataDir::expect(const Address& caller) {
-  opened_.expected_by = caller;
+  opened_.markers.expected_by = caller;
   return write_expected(files(), path_, caller);
 }
 
 void DataDir::forget_expected() {
   // An error is ignored, because a leftover file is harmless.
-  if (!std::exchange(opened_.expected_by, {}).empty()) static_cast<void>(files().remove(expected_path(path_)));
+  if (!std::exchange(opened_.markers.expected_by, {}).empty()) static_cast<void>(files().remove(expected_path(path_)));
 }
 
 void DataDir::forget_former_members() {
   // An error is ignored, because a leftover file only makes the next start contact these members again.
-  if (!std::exchange(opened_.former_members, {}).empty()) static_cast<void>(files().remove(former_members_path(path_)));
+  if (!std::exchange(opened_.markers.former_members, {}).empty())
+    static_cast<void>(files().remove(former_members_path(path_)));
 }
 
 Result<void> DataDir::close(const std::optional<Error>& fault) {
@@ -119,13 +120,13 @@ void DataDir::protect_log() {
 
 void DataDir::take_last_checkpoint(const std::optional<Error>& fault) {
   // If the database file was lost and written again, the file in the directory is a copy that receives no more commits.
-  if (store().file_state() != state::FileState::in_place) return;
+  if (store().disk().file_state() != state::FileState::in_place) return;
   if ((fault && *fault != Errc::removed) || store().fenced()) return;
-  if (!log().sync()) return;     // the checkpoint would be ahead of the log
-  if (store().damage()) return;  // keep the last checkpoint, which may be undamaged
-  const state::Checkpoint last = store().last_checkpoint();
+  if (!log().sync()) return;            // the checkpoint would be ahead of the log
+  if (store().disk().damage()) return;  // keep the last checkpoint, which may be undamaged
+  const state::Checkpoint last = store().disk().last_checkpoint();
   if (last.index == store().applied_index() && last.copy == 0) return;
-  if (auto done = store().checkpoint(); !done) {
+  if (auto done = store().disk().checkpoint(); !done) {
     log_line(log_sink_, LogLevel::warning,
              "no checkpoint was taken when the database was closed, so the next start replays the log: {}",
              done.error().message());

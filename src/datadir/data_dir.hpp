@@ -16,11 +16,13 @@
 #include "datadir/abstention.hpp"
 #include "datadir/directory_lock.hpp"
 #include "datadir/identity.hpp"
+#include "datadir/layout.hpp"
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
 #include "log/log.hpp"
 #include "raft/core.hpp"
+#include "schema/program.hpp"
 #include "state/checkpoints/directory.hpp"
 #include "state/store.hpp"
 
@@ -30,23 +32,28 @@ class Journal;
 
 namespace flotilla::datadir {
 
-/// The parts of a DataDir, which start() opens one after the other. DataDir's accessors describe the fields.
+/// The parts of a data directory, which a start has opened (phases.hpp). DataDir's accessors describe the fields.
 struct Opened {
   std::optional<DirectoryLock> lock;  ///< nullopt once it is released
+  Markers markers;
   Identity identity;
   std::unique_ptr<log::Log> log;
   std::unique_ptr<state::Directory> directory;
   std::unique_ptr<state::Store> store;
-  raft::Restored restored;
-  std::optional<Error> needs_copy;
-  Address expected_by;
-  std::vector<Address> former_members;
+  std::unique_ptr<state::Program> program;
   std::shared_ptr<journal::Journal> journal;
   std::shared_ptr<state::RedoLog> redo_log;
+  bool is_new = false;       ///< this start has created the member
+  bool has_records = false;  ///< the start may redo entries, so it checks the program only afterwards
+};
+
+/// The same parts at the end of a start, with what it has found in the log.
+struct Started : Opened {
+  raft::Restored restored;
+  std::optional<Error> needs_copy;
   std::optional<Abstention> abstention;
   Index postponed;
   bool was_outvoted = false;
-  bool has_records = false;  ///< the start may redo entries, so it checks the program only afterwards
 
   /// The newest configuration in the log, committed or not.
   raft::Configuration newest_configuration() const;
@@ -57,18 +64,19 @@ struct Opened {
 class DataDir {
  public:
   /// See start().
-  DataDir(files::FileSystem& files, const Options& options, Opened opened)
+  DataDir(files::FileSystem& files, const Options& options, Started opened)
       : files_(&files),
         path_(options.data_dir),
         log_sink_(options.log_sink),
         durability_(options.durability),
         opened_(std::move(opened)) {}
 
-  // Any thread may call the next five functions.
+  // Any thread may call the next six functions.
   files::FileSystem& files() const { return *files_; }
   log::Log& log() const { return *opened_.log; }
   state::Directory& directory() const { return *opened_.directory; }
   state::Store& store() const { return *opened_.store; }
+  state::Program& program() const { return *opened_.program; }
   /// nullptr if the member has none.
   journal::Journal* journal() const { return opened_.journal.get(); }
 
@@ -100,12 +108,12 @@ class DataDir {
 
   /// The address of a member that contacted this one while its directory was empty, and whose cluster therefore expects
   /// it. Empty if there is none.
-  const Address& expected_by() const { return opened_.expected_by; }
+  const Address& expected_by() const { return opened_.markers.expected_by; }
   /// Stores expected_by() durably. After an error, the address is still kept in memory until the member stops.
   [[nodiscard]] Result<void> expect(const Address& caller);
   void forget_expected();
   /// The addresses of the other members before `flotilla recover`.
-  const std::vector<Address>& former_members() const { return opened_.former_members; }
+  const std::vector<Address>& former_members() const { return opened_.markers.former_members; }
   void forget_former_members();
 
   struct Losses {
@@ -149,7 +157,7 @@ class DataDir {
   std::filesystem::path path_;
   LogSink log_sink_;
   Durability durability_;
-  Opened opened_;
+  Started opened_;
   bool lost_log_ = false;
   bool saved_elsewhere_ = false;  ///< a lost database was saved outside the data directory
 };

@@ -7,9 +7,9 @@
 #include <xxhash.h>
 
 #include "base/build_id.hpp"
-#include "base/command_label.hpp"
 #include "base/log_sink.hpp"
 #include "base/printable.hpp"
+#include "commands/command_label.hpp"
 #include "datadir/layout.hpp"
 #include "datadir/skip.hpp"
 

@@ -7,10 +7,6 @@
 
 namespace flotilla::datadir {
 
-std::string journal_marker_path(const std::filesystem::path& data_dir) {
-  return data_dir / "journaled";
-}
-
 Result<void> check_journal_continues(files::FileSystem& files, const Options& options, const state::Store& store) {
   const auto consumers = options.journal_dir.empty() ? journal::consumers_of(store) : std::nullopt;
   const std::string marker = journal_marker_path(options.data_dir);

@@ -5,13 +5,12 @@
 #include <filesystem>
 #include <string>
 
+#include "datadir/layout.hpp"
 #include "files/file.hpp"
 #include "flotilla/options.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::datadir {
-
-std::string journal_marker_path(const std::filesystem::path& data_dir);
 
 /// Fails with invalid_argument if this start would end a journal while the database has consumers.
 [[nodiscard]] Result<void> check_journal_continues(files::FileSystem& files, const Options& options,

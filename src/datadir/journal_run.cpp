@@ -47,7 +47,7 @@ Result<std::shared_ptr<journal::Journal>> attach_journal(const Surroundings& sur
     if (!log_time) return fail(log_time.error());
     (*journal)->expect_digests(log.recovered().marks, identity.cluster_id, *log_time);
   }
-  store.record_effects((*journal)->backlog());
+  store.machine().record_effects((*journal)->backlog());
   return std::move(*journal);
 }
 
@@ -78,7 +78,7 @@ void finish_backup(journal::Journal& journal, const ClusterId& cluster, state::S
   const files::Cancelled cancelled = cancelled_after(last_backup_timeout);
   if (const auto path = archiver.begin_backup()) {
     Result<void> done =
-        store.backup(*path, cluster, journal.options().disk_reserve_bytes, cancelled, &journal.archive_files());
+        store.disk().backup(*path, cluster, journal.options().disk_reserve_bytes, cancelled, &journal.archive_files());
     archiver.backup_ended(done);
     if (done) done = journal.write(cluster, 0);
     if (!done) {
@@ -91,7 +91,7 @@ void finish_backup(journal::Journal& journal, const ClusterId& cluster, state::S
   if (!consumers) return;
   Index consumed = store.applied_index();
   for (const Status::Consumer& consumer : *consumers) consumed = std::min(consumed, consumer.position);
-  archiver.prune(store.applied_time(), consumed, {});
+  archiver.prune(store.machine().applied_time(), consumed, {});
 }
 
 /// Records that no archive waits for, as in a test copy, do not hold up other work.

@@ -8,11 +8,11 @@
 #include <fmt/format.h>
 
 #include "base/printable.hpp"
+#include "engine/lmdb/checkpoint.hpp"
 #include "flotilla/detail/unicode.hpp"
 #include "log/format.hpp"
 #include "log/synced_position.hpp"
 #include "net/wire/address.hpp"
-#include "state/lmdb/checkpoint.hpp"
 
 namespace flotilla::datadir {
 
@@ -30,6 +30,22 @@ std::string log_path(const std::filesystem::path& data_dir) {
 
 std::string state_path(const std::filesystem::path& data_dir) {
   return data_dir / state_name;
+}
+
+std::string redo_path(const std::filesystem::path& data_dir) {
+  return data_dir / "redo";
+}
+
+std::string journal_marker_path(const std::filesystem::path& data_dir) {
+  return data_dir / "journaled";
+}
+
+std::filesystem::path test_copy_marker_path(const std::filesystem::path& data_dir) {
+  return data_dir / "test_copy";
+}
+
+std::string set_aside_path(const std::filesystem::path& data_dir) {
+  return data_dir / "damaged";
 }
 
 std::string trace_path(const std::filesystem::path& data_dir) {

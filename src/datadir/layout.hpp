@@ -1,4 +1,30 @@
-// Names the files at the top of a data directory, and reads and writes the small ones, which are called markers.
+// Names everything at the top of a data directory, and reads and writes the small files, which are called markers.
+//
+// Every member has these:
+//
+//   LOCK             is locked while a process uses the directory (directory_lock.hpp)
+//   node             the ids of the member, its cluster and its last runs. It is written last, so it says that a member exists
+//   log/             the Raft log (log/FORMAT.md)
+//   state            a link to the directory state.N with the database. Others like it are copies (state/checkpoints/directory.hpp)
+//   redo/            the effects of the entries since the last checkpoint (redo_owner.hpp)
+//   running          the command that runs, so that the next start knows which one has ended the process (interruption.hpp)
+//   votes            what this member has said about the results of entries (state/apply/own_votes.hpp)
+//
+// These appear when they are needed:
+//
+//   abstained        an entry that this member does not run (abstention.hpp)
+//   skipped          the entries that an operator has told it to skip
+//   expected         the address of a cluster that has called this member while it was empty
+//   former_members   the addresses of the other members before `flotilla recover`
+//   recovered        says for people what `flotilla recover` has done
+//   rolled_back      the directory is an older copy of itself, so no member may start
+//   unfinished_VERB  `flotilla VERB` is changing the directory, so no member may start
+//   test_copy        the member runs alone and writes no archive (test_copy.hpp)
+//   journaled        the last run has written a journal (journal_marker.hpp)
+//   journal_spool    the part of the journal that waits for the archive (journal/spool.hpp)
+//   lineage          where the history of this data has forked from others (journal/lineage.hpp)
+//   quarantine/      a wrong database that was replaced
+//   damaged/         all earlier files, after Options::rejoin_if_damaged has emptied the directory (set_aside.hpp)
 #pragma once
 
 #include <filesystem>
@@ -23,6 +49,10 @@ std::string lock_path(const std::filesystem::path& data_dir);
 std::string identity_path(const std::filesystem::path& data_dir);
 std::string log_path(const std::filesystem::path& data_dir);
 std::string state_path(const std::filesystem::path& data_dir);
+std::string redo_path(const std::filesystem::path& data_dir);
+std::string journal_marker_path(const std::filesystem::path& data_dir);
+std::filesystem::path test_copy_marker_path(const std::filesystem::path& data_dir);
+std::string set_aside_path(const std::filesystem::path& data_dir);
 /// The file of state::CommandTrace.
 std::string trace_path(const std::filesystem::path& data_dir);
 
@@ -35,6 +65,12 @@ inline std::string votes_path(const std::filesystem::path& data_dir) {
 inline std::string abstained_path(const std::filesystem::path& data_dir) {
   return data_dir / "abstained";
 }
+
+/// The markers that a running member needs.
+struct Markers {
+  Address expected_by;
+  std::vector<Address> former_members;
+};
 
 /// Creates the directory and the missing ones above it.
 Result<void> make_durably(files::FileSystem& files, const std::filesystem::path& data_dir);

@@ -8,10 +8,10 @@
 #include "base/log_sink.hpp"
 #include "datadir/data_dir.hpp"
 #include "datadir/layout.hpp"
+#include "engine/lmdb/checkpoint.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "log/recovery.hpp"
 #include "state/checkpoints/loaded.hpp"
-#include "state/lmdb/checkpoint.hpp"
 
 namespace flotilla::datadir {
 namespace {
@@ -23,7 +23,7 @@ bool is_missing(files::FileSystem& files, const std::string& path) {
 /// Whether the checkpoint in force is a copy of the database whose file is gone.
 Result<bool> lacks_copy(files::FileSystem& files, const state::Store& store, const std::filesystem::path& data_dir) {
   const std::string directory = state_path(data_dir);
-  const std::uint8_t known = store.last_checkpoint().copy;
+  const std::uint8_t known = store.disk().last_checkpoint().copy;
   if (known == 0) return false;
   const auto exists = files.exists(state::pages_path(directory, known));
   if (!exists || *exists) return exists.map([](bool) { return false; });
@@ -59,7 +59,7 @@ std::optional<Error> DataDir::cannot_examine(const Error& error) const {
 }
 
 DataDir::Losses DataDir::check() const {
-  Losses losses{.is_replaced = store().file_state() == state::FileState::replaced};
+  Losses losses{.is_replaced = store().disk().file_state() == state::FileState::replaced};
   const auto exists = files().exists(identity_path(path_));
   losses.is_another = !exists && exists.error() == Errc::in_use;  // see files::PinnedFileSystem
   if (losses.is_another) {
@@ -81,7 +81,7 @@ DataDir::Losses DataDir::check() const {
                           path_.string()));
   }
   // An idle member would otherwise look healthy until its next checkpoint.
-  if (const auto sound = store().known_loss(); !sound && !losses.fault)
+  if (const auto sound = store().disk().known_loss(); !sound && !losses.fault)
     losses.fault = disk_fault(Errc::io_error, sound.error().message(), durability_, sound.error());
   return losses;
 }
@@ -97,7 +97,7 @@ bool DataDir::save_elsewhere(const Error& why) {
     if (parent == nullptr || *parent == '\0') continue;
     std::string directory = fmt::format("{}/flotilla-XXXXXX", parent);
     if (::mkdtemp(directory.data()) == nullptr) continue;
-    if (!store().backup(directory + "/backup", identity().cluster_id, 0)) {
+    if (!store().disk().backup(directory + "/backup", identity().cluster_id, 0)) {
       ::rmdir(directory.c_str());
       continue;
     }
@@ -117,14 +117,14 @@ bool DataDir::log_has_rest() const {
   const auto parts = log::readable_parts(files(), {.directory = log_path(path_)});
   if (!parts || parts->empty()) return false;
   const log::LogMap& newest = parts->back().map;
-  return newest.first_index() <= store().last_checkpoint().index.next() &&
+  return newest.first_index() <= store().disk().last_checkpoint().index.next() &&
          newest.last_index() >= store().applied_index();
 }
 
 void DataDir::write_database_again() {
-  Result<void> done = store().write_files_again(store().damage() && log_has_rest());
+  Result<void> done = store().disk().write_files_again(store().disk().damage() && log_has_rest());
   if (done && is_missing(files(), state_path(path_))) done = directory().link_again();
-  if (done && store().damage()) {
+  if (done && store().disk().damage()) {
     return log_line(log_sink_, LogLevel::warning,
                     "the files of the database were written again. Restart this member. If that is refused because of "
                     "the damage found earlier, see {}",
@@ -154,14 +154,14 @@ void DataDir::write_identity_again() {
 
 void DataDir::checkpoint_without_log() {
   // In a copy of the directory, a new checkpoint would name pages that the copy lacks.
-  if (store().file_state() != state::FileState::in_place) return;
-  if (store().fenced() || store().last_checkpoint().index == store().applied_index()) return;
-  if (const auto saved = store().checkpoint(); !saved) {
+  if (store().disk().file_state() != state::FileState::in_place) return;
+  if (store().fenced() || store().disk().last_checkpoint().index == store().applied_index()) return;
+  if (const auto saved = store().disk().checkpoint(); !saved) {
     if (save_elsewhere(saved.error())) return;
     return log_line(log_sink_, LogLevel::error,
                     "the database could not be saved, so its checkpoint lacks the commands after entry {}: {}. Copy "
                     "the directory before you recover it, because `mdb_dump` may still show their data",
-                    store().last_checkpoint().index.value, saved.error().message());
+                    store().disk().last_checkpoint().index.value, saved.error().message());
   }
   log_line(log_sink_, LogLevel::warning,
            "the database was saved with all commands up to entry {}, even if an earlier attempt failed",
@@ -189,7 +189,7 @@ Error DataDir::log_failed(const Error& error) {
 
 /// Returns the fault of a member whose database has lost a file, or its link; nullopt if nothing is lost.
 Result<std::optional<Error>> DataDir::find_lost_database() const {
-  const state::FileState state = store().file_state();
+  const state::FileState state = store().disk().file_state();
   if (state == state::FileState::replaced) return std::nullopt;
   const auto has_checkpoint = files().exists(state_path(path_) + "/checkpoint");  // through the link
   if (state == state::FileState::in_place && !has_checkpoint) return fail(has_checkpoint.error());
@@ -210,7 +210,7 @@ bool DataDir::save_lost_files() {
   if (check().is_another) return false;
   if (is_missing(files(), identity_path(path_))) {
     // If the database is gone too, the directory was moved or emptied on purpose.
-    if (store().file_state() != state::FileState::in_place) return true;
+    if (store().disk().file_state() != state::FileState::in_place) return true;
     write_identity_again();
   }
   if (find_lost_database().value_or(std::nullopt)) write_database_again();

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
-#include "state/lmdb/checkpoint.hpp"
+#include "engine/lmdb/checkpoint.hpp"
 #include "state/txn/environment.hpp"
 
 namespace flotilla::datadir {
@@ -30,10 +30,11 @@ std::vector<std::string> warnings_about_kept(files::FileSystem& files, const std
   return warnings;
 }
 
-Result<void> remove_other_databases(files::FileSystem& files, const Options& options, const Opened& started) {
+Result<void> remove_other_databases(files::FileSystem& files, const Options& options, const Opened& started,
+                                    bool needs_copy) {
   const auto others = started.directory->unused();
   if (others.empty()) return {};
-  const bool is_wrong = started.needs_copy || started.store->damage() ||
+  const bool is_wrong = needs_copy || started.store->disk().damage() ||
                         files.exists(state::divergence_marker(started.directory->path())).value_or(true);
   for (const std::filesystem::path& path : others) {
     if (const auto kept = name_to_keep(files, path, started.log->last_index())) {

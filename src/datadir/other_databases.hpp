@@ -24,7 +24,7 @@ std::vector<std::string> warnings_about_kept(files::FileSystem& files, const std
 
 /// Removes or renames them. While the linked database has wrong data, none is removed. Requires: the log continues it.
 [[nodiscard]] Result<void> remove_other_databases(files::FileSystem& files, const Options& options,
-                                                  const Opened& started);
+                                                  const Opened& started, bool needs_copy);
 
 /// Names them in the error of a start that has failed on a full disk.
 Error with_room_of_others(const Error& full, files::FileSystem& files, const std::filesystem::path& data_dir);

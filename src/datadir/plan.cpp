@@ -65,7 +65,8 @@ Result<void> check_against_log(const state::Applied& applied, log::Log& log) {
   return {};
 }
 
-std::vector<Finding> check_markers(files::FileSystem& files, const std::filesystem::path& data_dir) {
+std::pair<Markers, std::vector<Finding>> check_markers(files::FileSystem& files,
+                                                       const std::filesystem::path& data_dir) {
   std::vector<Finding> findings;
   const auto note = [&](Finding::Check check, const auto& result) {
     if (!result) findings.push_back({check, result.error()});
@@ -74,10 +75,13 @@ std::vector<Finding> check_markers(files::FileSystem& files, const std::filesyst
   note(Finding::Check::recovery, check_finished(files, data_dir, "recover"));
   note(Finding::Check::creation, check_finished(files, data_dir, "restore"));
   note(Finding::Check::creation, check_finished(files, data_dir, "replay"));
-  note(Finding::Check::marker, read_expected(files, data_dir));
-  note(Finding::Check::marker, read_former_members(files, data_dir));
+  Markers markers;
+  note(Finding::Check::marker,
+       read_expected(files, data_dir).map([&](const Address& caller) { markers.expected_by = caller; }));
+  note(Finding::Check::marker,
+       read_former_members(files, data_dir).map([&](const auto& all) { markers.former_members = all; }));
   note(Finding::Check::marker, read_skipped(files, data_dir));
-  return findings;
+  return {std::move(markers), std::move(findings)};
 }
 
 LogContinuity check_log_continuity(const state::Applied& applied, bool is_installed, log::Log& log) {

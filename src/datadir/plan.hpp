@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "datadir/identity.hpp"
+#include "datadir/layout.hpp"
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
@@ -35,8 +36,8 @@ struct Finding {
   Error error;
 };
 
-/// Checks all marker files (layout.hpp), in the order in which a start reports them.
-std::vector<Finding> check_markers(files::FileSystem& files, const std::filesystem::path& data_dir);
+/// Reads all marker files. The findings are in the order in which a start reports them.
+std::pair<Markers, std::vector<Finding>> check_markers(files::FileSystem& files, const std::filesystem::path& data_dir);
 
 /// Whether the log continues from the last entry that a database has applied.
 struct LogContinuity {

@@ -20,7 +20,7 @@ Result<void> with_advice_to_close(const Opened& started, Result<void> fits) {
 /// The identity remembers only the newest runs, and a supervisor may repeat a refused start very often. So only the first of
 /// these starts may run long enough to be counted.
 bool was_last_run_recorded(const Opened& started) {
-  const auto nodes = started.store->nodes();
+  const auto nodes = started.store->machine().nodes();
   const auto own = nodes->runs.find(started.identity.node_id);
   return own != nodes->runs.end() && own->second.incarnation == started.identity.incarnation;
 }
@@ -31,20 +31,19 @@ Result<void> check_program(const Opened& started, const Options& options, std::u
   const NodeId self = started.identity.node_id;
   if (!started.store->applied().configuration.has_other_voters(self) || !was_last_run_recorded(started))
     deferred_rows_min = std::numeric_limits<std::uint64_t>::max();
-  return with_advice_to_close(started,
-                              started.store->check_program(self, options.accept_changed_schema, deferred_rows_min));
+  return with_advice_to_close(started, started.program->check(self, options.accept_changed_schema, deferred_rows_min));
 }
 
 Result<void> finish_program_check(const Opened& started) {
-  state::PassProgress& pass = started.store->pass();
+  state::PassProgress& pass = started.program->pass();
   if (!pass.is_pending) return {};
-  auto fits = started.store->verify_rows();
+  auto fits = started.program->verify_rows();
   pass.is_pending = false;
   return with_advice_to_close(started, std::move(fits));
 }
 
 Result<void> check_replayed(const Opened& started) {
-  return with_advice_to_close(started, started.store->check_replayed());
+  return with_advice_to_close(started, started.program->check_replayed());
 }
 
 }  // namespace flotilla::datadir

@@ -10,7 +10,7 @@
 namespace flotilla::datadir {
 
 /// Fails unless the program fits the data. If the member has other voters, and must read at least `deferred_rows_min` rows
-/// for that, this checks only the types, and leaves the rows to state::Store::verify_rows().
+/// for that, this checks only the types, and leaves the rows to state::Program::verify_rows().
 /// Requires: no command has run, and the identity does not have this run yet.
 [[nodiscard]] Result<void> check_program(const Opened& started, const Options& options,
                                          std::uint64_t deferred_rows_min);

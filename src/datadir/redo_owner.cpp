@@ -20,10 +20,6 @@ std::string owner_line(const Identity& identity, std::size_t runs_ago) {
 
 }  // namespace
 
-std::string redo_path(const std::filesystem::path& data_dir) {
-  return data_dir / "redo";
-}
-
 std::shared_ptr<state::RedoLog> open_redo_log(files::FileSystem& files, const Options& options,
                                               const Identity& identity) {
   auto redo = std::make_shared<state::RedoLog>(files, redo_path(options.data_dir), options.disk_reserve_bytes,

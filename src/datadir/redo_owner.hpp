@@ -11,13 +11,12 @@
 #include <string>
 
 #include "datadir/identity.hpp"
+#include "datadir/layout.hpp"
 #include "files/file.hpp"
 #include "flotilla/options.hpp"
 #include "state/apply/redo_log.hpp"
 
 namespace flotilla::datadir {
-
-std::string redo_path(const std::filesystem::path& data_dir);
 
 /// Removes the segments unless they belong to the last run of `identity`.
 std::shared_ptr<state::RedoLog> open_redo_log(files::FileSystem& files, const Options& options,

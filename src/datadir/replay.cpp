@@ -12,8 +12,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "base/command_label.hpp"
 #include "base/log_sink.hpp"
+#include "commands/command_label.hpp"
 #include "datadir/changed_calls.hpp"
 #include "state/apply/replay_check.hpp"
 #include "state/values/payload.hpp"
@@ -120,19 +120,19 @@ class Replayer {
         store_(store),
         log_(log),
         pause_(pause),
-        growth_(state::growth_allowed(store, options)),
+        growth_(store.disk().growth_allowed(options)),
         pace_(options, store.applied().index.next(), last) {}
 
   /// Runs the commands of the entries, unless `records` has what each one did.
   Result<void> apply(std::span<const raft::Entry> entries, std::span<const state::RedoRecord> records = {}) {
-    const state::ReplayCheck& check = store_.replay_check();
+    const state::ReplayCheck& check = store_.machine().replay_check();
     while (!entries.empty()) {
       if (options_.cancel_open && options_.cancel_open()) return fail(Errc::shutting_down, "the replay was cancelled");
       // Takes checkpoints on the way, so that a very long log does not make the database file grow without limit. If a
       // command has changed, its results must not get into a checkpoint, because the old program could not undo them.
-      if (store_.grown_bytes() > 2 * growth_ && check.confirms(store_.applied().index)) {
+      if (store_.disk().grown_bytes() > 2 * growth_ && check.confirms(store_.applied().index)) {
         if (auto done = log_.sync().and_then([&] { return checkpoint(); }); !done) return done;
-        growth_ = state::growth_allowed(store_, options_);
+        growth_ = store_.disk().growth_allowed(options_);
       }
       pause_(false);
       const Index before = store_.applied().index;
@@ -140,10 +140,10 @@ class Replayer {
       const Result<void> applied = records.empty() ? store_.apply(entries.first(count)).map([](const auto&) {})
                                                    : store_.redo(entries.first(count), records.first(count));
       // A running member would get the pages that the last entries have freed, so this must get them too.
-      const bool may_checkpoint = check.confirms(before) || before == store_.last_checkpoint().index;
+      const bool may_checkpoint = check.confirms(before) || before == store_.disk().last_checkpoint().index;
       if (!applied && applied.error() == Errc::map_full && may_checkpoint && released_at_ != before) {
         released_at_ = before;
-        const auto done = log_.sync().and_then([&] { return store_.release_pages(); });
+        const auto done = log_.sync().and_then([&] { return store_.disk().release_pages(); });
         if (auto saved = done.and_then([&] { return checkpoint(); }); !saved) return saved;
         continue;
       }
@@ -159,7 +159,7 @@ class Replayer {
 
   Result<void> checkpoint() {
     pause_(true);
-    return store_.checkpoint();
+    return store_.disk().checkpoint();
   }
 
   std::optional<ChangedCalls> changed_calls;
@@ -187,11 +187,11 @@ Result<void> replay_entries(Replayer& replayer, const state::Store& store, log::
 
 Result<void> redo(const Options& options, state::Store& store, log::Log& log, const state::RedoLog& redo_log,
                   const std::function<void(bool)>& pause) {
-  store.replay_check() = state::ReplayCheck(log.recovered().marks);
+  store.machine().replay_check() = state::ReplayCheck(log.recovered().marks);
   const auto may_redo = [&](const raft::Entry& entry, const state::RedoRecord& record) {
     // The other members skip this entry too, so a record from before that decision must not count.
     const bool contradicts_skip = record.effects.code != static_cast<std::uint16_t>(Errc::command_failed) &&
-                                  store.safeguards().skipped.contains(state::id_of(entry));
+                                  store.machine().safeguards().skipped.contains(state::id_of(entry));
     return record.belongs_to(entry) && !contradicts_skip;
   };
   Replayer replayer(options, store, log, log.last_index(), pause);
@@ -213,7 +213,7 @@ Result<void> redo(const Options& options, state::Store& store, log::Log& log, co
     if (auto redone = replayer.apply(entries.first(count), records.first(count)); !redone) return redone;
     entries = entries.subspan(count);
   }
-  store.replay_check() = {};
+  store.machine().replay_check() = {};
   return {};
 }
 
@@ -224,7 +224,7 @@ Result<void> replay(const Options& options, state::Store& store, log::Log& log, 
   const std::uint64_t count = last - applied.index;
   if (count >= long_replay) log_line(options.log_sink, LogLevel::info, "replaying {} entries of the log", count);
   Replayer replayer(options, store, log, last, pause);
-  state::ReplayCheck& check = store.replay_check();
+  state::ReplayCheck& check = store.machine().replay_check();
   if (options.accept_changed_replay) {
     replayer.changed_calls.emplace(options.log_sink, log.recovered().marks, DigestAt{applied.index, applied.digest});
     check = state::ReplayCheck::observing(std::bind_front(&ChangedCalls::ran, &*replayer.changed_calls));

@@ -51,14 +51,14 @@ Result<void> set_aside(const std::filesystem::path& data_dir, const Confirm& con
       paths.push_back(data_dir / name);
   }
   paths.push_back(identity_path(data_dir));
-  const std::filesystem::path folder = data_dir / "damaged.tmp";
+  const std::filesystem::path folder = set_aside_path(data_dir) + ".tmp";
   Result<void> done = write_expected(files, data_dir, *other);
   if (done) done = files.make_directory(folder);
   for (const std::string& path : paths) {
     if (done) done = move_durably(files, path, folder);
   }
-  if (done) done = files::remove_if_exists(files, data_dir / "damaged");
-  return done.and_then([&] { return files.rename(folder, data_dir / "damaged"); });
+  if (done) done = files::remove_if_exists(files, set_aside_path(data_dir));
+  return done.and_then([&] { return files.rename(folder, set_aside_path(data_dir)); });
 }
 
 }  // namespace flotilla::datadir

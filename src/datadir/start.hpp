@@ -6,11 +6,11 @@
 
 #include "datadir/data_dir.hpp"
 #include "datadir/identity.hpp"
+#include "engine/buffer/limits.hpp"
 #include "files/file.hpp"
 #include "flotilla/command.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
-#include "state/buffer/limits.hpp"
 
 namespace flotilla::datadir {
 

@@ -10,10 +10,6 @@
 
 namespace flotilla::datadir {
 
-std::filesystem::path test_copy_marker_path(const std::filesystem::path& data_dir) {
-  return data_dir / "test_copy";
-}
-
 Result<void> mark_test_copy(files::FileSystem& files, const std::filesystem::path& data_dir) {
   return files::remove_if_exists(files, journal::archive_note_path(data_dir))
       .and_then([&] { return files::remove_if_exists(files, journal_marker_path(data_dir)); })

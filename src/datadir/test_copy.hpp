@@ -4,12 +4,11 @@
 
 #include <filesystem>
 
+#include "datadir/layout.hpp"
 #include "files/file.hpp"
 #include "flotilla/options.hpp"
 
 namespace flotilla::datadir {
-
-std::filesystem::path test_copy_marker_path(const std::filesystem::path& data_dir);
 
 /// Creates that file, and makes the directory forget its archive. Requires: its member does not run.
 [[nodiscard]] Result<void> mark_test_copy(files::FileSystem& files, const std::filesystem::path& data_dir);

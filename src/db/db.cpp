@@ -15,21 +15,15 @@
 #include "db/queries/live_queries.hpp"
 #include "db/queries/repeated_calls.hpp"
 #include "db/queries/waiting_calls.hpp"
-#include "db/tokens/callers.hpp"
 #include "db/unsent_backup.hpp"
 #include "flotilla/client.hpp"
-#include "flotilla/detail/abandoned_calls.hpp"
-#include "flotilla/detail/confirmation.hpp"
-#include "flotilla/detail/request_memory.hpp"
-#include "state/migration/driver.hpp"
+#include "schema/migration/driver.hpp"
 #include "state/txn/read_value.hpp"
 
 namespace flotilla {
 namespace {
 
-Error moved_from() {
-  return Error(Errc::closed, "this DB was moved from; use the one that it was moved to");
-}
+constexpr auto moved_from = detail::DbAccess::moved_from;
 
 template <class T>
 std::future<Result<T>> already(Error error) {
@@ -201,50 +195,6 @@ Result<model::LiveQuery> DB::live_query(std::string_view name, std::vector<Bytes
   return impl_->live_queries().add({std::string(name), std::move(args), options}, std::move(handler));
 }
 
-Result<model::Functions> model::functions_of(DB& db, const model::Caller& caller) {
-  detail::DbImpl* const impl = detail::DbAccess::impl_of(db);
-  return impl != nullptr ? impl->queries().describe(caller) : fail(moved_from());
-}
-
-std::shared_ptr<const member::AgreedTime> detail::agreed_time_of(DB& db) {
-  return DbAccess::impl_of(db)->agreed_time();
-}
-
-bool detail::is_confirmed(DB& db, const SeenState& seen) {
-  DbImpl* const impl = DbAccess::impl_of(db);
-  return impl != nullptr && impl->is_confirmed({seen.index, seen.digest});
-}
-
-void detail::when_confirmed(DB& db, const SeenState& seen, std::function<void(Result<void>)> done,
-                            const CallOptions& call) {
-  DbImpl* const impl = DbAccess::impl_of(db);
-  if (impl == nullptr) return done(fail(moved_from()));
-  impl->when_confirmed({seen.index, seen.digest}, std::move(done), call);
-}
-
-Result<model::Answer<Bytes>> detail::query_confirmed(DB& db, std::string_view name, const std::vector<Bytes>& args,
-                                                     const model::Caller& caller, const Abandoned& abandoned) {
-  DbImpl* const impl = DbAccess::impl_of(db);
-  return impl != nullptr ? impl->queries().run_confirmed(name, args, caller, abandoned) : fail(moved_from());
-}
-
-std::chrono::milliseconds detail::request_memory_of(DB& db) {
-  return DbAccess::impl_of(db)->options().request_memory;
-}
-
-Error detail::for_end_user(DB& db, const Error& error) {
-  return db::without_details(error, DbAccess::impl_of(db)->options().log_sink);
-}
-
-void detail::require_utf8_from_end_users(DB& db) {
-  DbAccess::impl_of(db)->require_utf8_from_end_users();
-}
-
-std::shared_ptr<client::IssuerRights> client::IssuerRights::of(DB& db) {
-  const detail::DbImpl* const impl = detail::DbAccess::impl_of(db);
-  return impl != nullptr ? impl->issuer_rights() : std::make_shared<IssuerRights>();
-}
-
 Result<Subscription> DB::subscribe(Subscribe what, FeedHandler handler) {
   return impl_ ? impl_->subscribe(std::move(what), std::move(handler)) : fail(moved_from());
 }
@@ -387,32 +337,3 @@ Result<void> DB::close() {
 }
 
 }  // namespace flotilla
-
-namespace flotilla::detail {
-
-Result<model::Answer<Bytes>> run_query(DB& db, std::string_view name, const std::vector<Bytes>& args,
-                                       const model::QueryOptions& options, const Abandoned& abandoned) {
-  return DbAccess::impl_of(db)->queries().run(name, args, options, abandoned);
-}
-
-void start_query(DB& db, std::string_view name, std::vector<Bytes> args, const model::QueryOptions& options,
-                 AnswerCompletion done, Abandoned abandoned) {
-  DbAccess::impl_of(db)->queries().start({std::string(name), std::move(args), options}, std::move(done),
-                                         std::move(abandoned));
-}
-
-void run_long_read(DB& db, std::function<void()> work, CompletionOf<void> done, Abandoned abandoned) {
-  const auto run = [work = std::move(work), done](const db::JobLimits&, const db::Job::CopyPermit&) {
-    work();
-    done({});
-  };
-  DbAccess::impl_of(db)->jobs().submit({.limits = {.abandoned = std::move(abandoned)},
-                                        .run = run,
-                                        .fail = [done = std::move(done)](const Error& why) { done(fail(why)); }});
-}
-
-void make_backup_to_send(DB& db, CompletionOf<Backup> done, Abandoned abandoned, Consistency consistency) {
-  db::make_backup(*DbAccess::impl_of(db), db::Job::Kind::copy, std::move(done), std::move(abandoned), consistency);
-}
-
-}  // namespace flotilla::detail

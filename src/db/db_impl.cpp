@@ -18,10 +18,10 @@
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
-#include "base/command_label.hpp"
 #include "base/log_sink.hpp"
 #include "base/output.hpp"
 #include "base/printable.hpp"
+#include "commands/command_label.hpp"
 #include "datadir/interruption.hpp"
 #include "datadir/test_copy.hpp"
 #include "db/clients/client_session.hpp"
@@ -208,7 +208,7 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
   handler_jobs_ = std::make_unique<db::JobQueue>(db::JobQueue::Settings{
       .thread_name = "flotilla-route", .niceness = db::application_niceness, .jobs = "requests"});
   event_reads_ = std::make_shared<db::EventReads>(*this);
-  call_monitor_ = member_->storage().store().monitor();
+  call_monitor_ = member_->storage().store().machine().monitor();
   repeated_calls_ = std::make_shared<db::RepeatedCalls>(*this);
   waiting_calls_ = std::make_shared<db::WaitingCalls>(*this);
   queries_ = std::make_unique<db::Queries>(*this);
@@ -359,7 +359,7 @@ Result<void> DbImpl::await_confirmed(const DigestAt& seen, const CallOptions& ca
 
 std::uint64_t DbImpl::database_number() const {
   state::OwnVotes::Copy votes;
-  member_->storage().store().votes().update(votes);
+  member_->storage().store().machine().votes().update(votes);
   return votes.database;
 }
 
@@ -588,3 +588,16 @@ std::uint64_t commands_of_this_thread() {
 }
 
 }  // namespace flotilla::detail
+
+namespace flotilla {
+
+std::shared_ptr<const member::AgreedTime> detail::agreed_time_of(DB& db) {
+  return DbAccess::impl_of(db)->agreed_time();
+}
+
+std::shared_ptr<client::IssuerRights> client::IssuerRights::of(DB& db) {
+  const detail::DbImpl* const impl = detail::DbAccess::impl_of(db);
+  return impl != nullptr ? impl->issuer_rights() : std::make_shared<IssuerRights>();
+}
+
+}  // namespace flotilla

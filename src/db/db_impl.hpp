@@ -57,7 +57,7 @@ class DbImpl {
   std::uint64_t applied_time();
   std::optional<Error> unverified() const { return member_->unverified(); }
   std::shared_ptr<const member::AgreedTime> agreed_time() const { return member_->agreed_time(); }
-  /// See flotilla/detail/confirmation.hpp.
+  /// See flotilla/detail/host.hpp.
   bool is_confirmed(const DigestAt& seen) { return !refuse() && member_->is_confirmed(seen); }
   void when_confirmed(const DigestAt& seen, std::function<void(Result<void>)> done, const CallOptions& call);
   /// The blocking form of when_confirmed().
@@ -116,7 +116,7 @@ class DbImpl {
   db::EventReads& event_reads() { return *event_reads_; }
   /// nullptr without an archive.
   journal::Journal* journal() const { return options().journal_dir.empty() ? nullptr : member_->storage().journal(); }
-  auto nodes() const { return member_->storage().store().nodes(); }
+  auto nodes() const { return member_->storage().store().machine().nodes(); }
   ClusterId cluster_id() const { return member_->cluster_id(); }
   /// Runs `task` on the loop thread after `delay`, unless the database is closed before.
   void later(Duration delay, Task task);
@@ -185,6 +185,7 @@ class DbImpl {
 struct DbAccess {
   /// Returns nullptr if `db` was moved from.
   static DbImpl* impl_of(DB& db) { return db.impl_.get(); }
+  static Error moved_from() { return {Errc::closed, "this DB was moved from; use the one that it was moved to"}; }
 };
 
 }  // namespace flotilla::detail

@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "base/command_label.hpp"
+#include "commands/command_label.hpp"
 #include "db/threads/replay_thread.hpp"
 #include "files/scratch_directory.hpp"
 #include "flotilla/detail/cause.hpp"
@@ -55,7 +55,7 @@ Result<CommandEffect> effect_of(repair::History& history, const raft::Entry& ent
                 "this entry is not known to be committed, so it may never have taken effect. Look for it in the log of "
                 "another member");
   }
-  const auto remembered = (*store)->remembered(payload.call.session);
+  const auto remembered = (*store)->machine().remembered(payload.call.session);
   auto outcomes = (*store)->apply({&entry, 1});
   if (!outcomes) return fail(repair::with_command_advice(outcomes.error()));
   CommandEffect effect{.result = std::move(outcomes->front().result), .writes = std::move(writes)};

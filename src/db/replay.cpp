@@ -32,15 +32,15 @@ Result<Replayed> make_database(repair::History& history, const std::filesystem::
   } else {
     replayed.uncertain_entries = history.last_index() - applied.index;
   }
-  if (auto saved = (*store)->checkpoint(); !saved) return fail(saved.error());
+  if (auto saved = (*store)->disk().checkpoint(); !saved) return fail(saved.error());
   if (auto confirmed = history.confirm(**store); !confirmed) return fail(confirmed.error());
   // That has run later commands. Opening the database undoes them, so that the tools of LMDB do not show them.
   store->reset();
   store = state::Store::open(
       {.directory = directory, .map_size = map_size, .verify_bytes_max = 0, .may_map_less = true}, commands);
   if (!store) return fail(store.error());
-  if (auto saved = (*store)->checkpoint(); !saved) return fail(saved.error());
-  state::Checkpoint checkpoint = (*store)->last_checkpoint();
+  if (auto saved = (*store)->disk().checkpoint(); !saved) return fail(saved.error());
+  state::Checkpoint checkpoint = (*store)->disk().last_checkpoint();
   store->reset();
   checkpoint.installed = true;
   if (auto written = state::write_checkpoint(directory, checkpoint, true); !written) return fail(written.error());

@@ -7,7 +7,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "flotilla/detail/type_text.hpp"
+#include "encoding/type_writer.hpp"
+#include "flotilla/detail/type_info.hpp"
 #include "flotilla/detail/unicode.hpp"
 #include "flotilla/encoding.hpp"
 

@@ -6,7 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "flotilla/detail/type_text.hpp"
+#include "encoding/type_writer.hpp"
+#include "flotilla/detail/type_info.hpp"
 
 namespace flotilla::detail {
 namespace {
@@ -59,7 +60,7 @@ void TypeWriter::enumerators(int first, int count, std::string_view signature) {
   if (std::ssize(names) == count) note(numbered(names, first));
 }
 
-void TypeWriter::alternatives(std::initializer_list<const char*> signatures) {
+void TypeWriter::alternatives(const std::vector<const char*>& signatures) {
   std::vector<std::string> names;
   for (const char* signature : signatures) names.push_back(last_names(spelled_in(signature)).back());
   note(numbered(names, 0));

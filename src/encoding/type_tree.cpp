@@ -6,7 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "flotilla/detail/type_text.hpp"
+#include "encoding/type_writer.hpp"
+#include "flotilla/detail/type_info.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/keys.hpp"
 #include "flotilla/model/decimal.hpp"

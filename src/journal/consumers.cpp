@@ -13,7 +13,7 @@
 namespace flotilla::journal {
 
 bool has_had_consumers(const state::Store& store) {
-  const auto database = store.database();
+  const auto database = store.databases().get();
   return database && database->catalog()->contains(state::consumers_table);
 }
 
@@ -36,7 +36,7 @@ std::optional<Error> changed_replay_error(std::string_view name, Index position,
 std::optional<std::vector<Status::Consumer>> consumers_of(const state::Store& store, const Lineage& lineage) {
   if (store.fenced()) return std::nullopt;
   std::vector<Status::Consumer> all;
-  const auto database = store.database();
+  const auto database = store.databases().get();
   const auto catalog = database->catalog();
   const auto table = catalog->find(state::consumers_table);
   if (table == catalog->end()) return all;
@@ -45,7 +45,7 @@ std::optional<std::vector<Status::Consumer>> consumers_of(const state::Store& st
   const auto add = [&](const KeyValue& pair) {
     const auto row = state::decode_consumer(pair.second);
     if (!row) return true;
-    const LogTime now = std::max(row->acknowledged, LogTime(std::chrono::microseconds(store.applied_time())));
+    const LogTime now = std::max(row->acknowledged, LogTime(std::chrono::microseconds(store.machine().applied_time())));
     all.push_back({.name = std::string(pair.first),
                    .position = Index{row->position},
                    .behind = std::chrono::duration_cast<std::chrono::milliseconds>(now - row->acknowledged),

@@ -174,7 +174,7 @@ void Assembly::tick() {
   discovery_.tick();
   applying_.tick();
   leading_.tick(reporting_.readiness().has_caught_up());
-  agreed_time_.set(leading_.timekeeper().agreed_time(context_.data_dir.store().applied_time()));
+  agreed_time_.set(leading_.timekeeper().agreed_time(context_.data_dir.store().machine().applied_time()));
   faults_.tick();  // before storage, so that wrong data gets no checkpoint
   if (driver_.has_stopped()) return;
   storage_.tick(faults_.trouble());
@@ -197,7 +197,7 @@ void Assembly::publish_slowly() {
   reporting_.tick(add, [this] {
     return Recently::Totals{.commands = applying_.applier().command_times(),
                             .applied_entries = applying_.applier().entries(),
-                            .reads = context_.data_dir.store().reads(),
+                            .reads = context_.data_dir.store().databases().reads(),
                             .linearizable_reads = requests_.linearizable_reads()};
   });
 }
@@ -217,7 +217,7 @@ Metrics Assembly::metrics() const {
   applying_.report(metrics);
   requests_.report(metrics);
   reporting_.recently().report(metrics);
-  metrics.reads = context_.data_dir.store().reads();
+  metrics.reads = context_.data_dir.store().databases().reads();
   return metrics;
 }
 

@@ -6,13 +6,13 @@
 
 #include <fmt/format.h>
 
-#include "base/command_label.hpp"
 #include "base/log_sink.hpp"
+#include "commands/command_label.hpp"
 #include "datadir/data_dir.hpp"
 #include "datadir/journal_run.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "net/wire/address.hpp"
-#include "state/migration/steps.hpp"
+#include "schema/migration/steps.hpp"
 #include "state/values/stored_schema.hpp"
 
 namespace flotilla::member {
@@ -44,7 +44,7 @@ Member::Member(Options options, datadir::DataDir data_dir)
     : options_(std::move(options)),
       data_dir_(std::move(data_dir)),
       committed_at_start_(awaited_at_start(data_dir_)),
-      command_names_(data_dir_.store().command_names()),
+      command_names_(data_dir_.program().command_names()),
       calls_(data_dir_.identity().sessions.front(), options_) {}
 
 Member::~Member() {
@@ -163,7 +163,7 @@ std::uint64_t Member::schema_revision() const {
 Result<state::StepCall> Member::complete_step(std::string_view name, std::span<const std::string_view> args) {
   const std::lock_guard lock(closing_mutex_);
   if (is_closed_) return fail(Errc::shutting_down, "the database was closed");
-  return data_dir_.store().complete_step(name, args).value_or(state::StepCall{name, {args.begin(), args.end()}});
+  return data_dir_.program().complete_step(name, args).value_or(state::StepCall{name, {args.begin(), args.end()}});
 }
 
 bool Member::has_command(std::string_view name) const {
@@ -202,7 +202,7 @@ void Member::barrier(IndexCompletion done, const CallOptions& call, Index at_lea
 }
 
 bool Member::is_confirmed(const DigestAt& seen) const {
-  return data_dir_.store().votes().judge(seen) == state::OwnVotes::Verdict::released;
+  return data_dir_.store().machine().votes().judge(seen) == state::OwnVotes::Verdict::released;
 }
 
 void Member::when_confirmed(const DigestAt& seen, std::function<void(Result<void>)> done, const CallOptions& call) {
@@ -253,7 +253,7 @@ void Member::backup(std::filesystem::path path, std::function<void(Result<void>)
     }
     bulk_->post([this, path, cancelled, then = std::move(then), cluster_id = data_dir_.identity().cluster_id] {
       then(datadir::reserve_for_optional_work(data_dir_.journal(), options_).and_then([&](std::uint64_t reserve) {
-        return data_dir_.store().backup(path, cluster_id, reserve, cancelled);
+        return data_dir_.store().disk().backup(path, cluster_id, reserve, cancelled);
       }));
     });
   });

@@ -72,7 +72,7 @@ class Member {
   /// Waits until this member has applied `at_least`. If that is 0, it waits until everything that was committed before the call is
   /// applied and confirmed.
   void barrier(IndexCompletion done, const CallOptions& call, Index at_least = {});
-  /// See flotilla/detail/confirmation.hpp.
+  /// See flotilla/detail/host.hpp.
   bool is_confirmed(const DigestAt& seen) const;
   void when_confirmed(const DigestAt& seen, std::function<void(Result<void>)> done, const CallOptions& call);
   void change(Change change, std::function<void(Result<void>)> done, const CallOptions& call,
@@ -86,14 +86,14 @@ class Member {
     return Subscription(subscriptions_->add(std::move(wanted), std::move(handler)));
   }
   [[nodiscard]] Result<ReadTxn> read() {
-    if (data_dir_.store().pass().is_pending) [[unlikely]] {
+    if (data_dir_.program().pass().is_pending) [[unlikely]] {
       if (auto why = unverified()) return fail(std::move(*why));
     }
     return data_dir_.store().read();
   }
   /// Set until the program is known to fit the rows. So long, the member refuses reads and commands.
-  std::optional<Error> unverified() const { return data_dir_.store().unverified(); }
-  std::uint64_t applied_time() const { return data_dir_.store().applied_time(); }
+  std::optional<Error> unverified() const { return data_dir_.program().unverified(); }
+  std::uint64_t applied_time() const { return data_dir_.store().machine().applied_time(); }
   std::shared_ptr<const AgreedTime> agreed_time() const { return agreed_time_; }
 
   /// See Applier::read_at().

@@ -69,8 +69,8 @@ class ArchiveRestorer {
     if (auto checked = check_branch_choice(applied); !checked) return fail(checked.error());
     if (auto recorded = record_origin(data_dir, **store); !recorded) return fail(recorded.error());
     const RestoredMoment moment{{applied.index, applied.digest}, applied.time, backup->index};
-    if (auto taken = (*store)->checkpoint(); !taken) return fail(taken.error());
-    state::Checkpoint checkpoint = (*store)->last_checkpoint();
+    if (auto taken = (*store)->disk().checkpoint(); !taken) return fail(taken.error());
+    state::Checkpoint checkpoint = (*store)->disk().last_checkpoint();
     (*store)->close();
     checkpoint.installed = true;  // the log begins after it
     return state::write_checkpoint(directory, checkpoint, true, files_).map([&] { return moment; });
@@ -211,7 +211,7 @@ class ArchiveRestorer {
     for (std::span<const raft::Entry> rest(entries); !rest.empty();
          rest = rest.last(rest.back().index - store.applied().index)) {
       auto done = store.apply(rest.first(std::min<std::size_t>(rest.size(), 4096))).map([](const auto&) {});
-      if (done && store.buffer_usage().has_sealed) done = store.flush();
+      if (done && store.disk().buffer_usage().has_sealed) done = store.disk().flush();
       if (!done)
         return fail(done.error().errc(), fmt::format("{}, while it read {}", done.error().message(), chain_->path),
                     done.error());

@@ -18,14 +18,14 @@
 #include "datadir/plan.hpp"
 #include "datadir/read_only_files.hpp"
 #include "datadir/skip.hpp"
+#include "engine/lmdb/lock_file.hpp"
 #include "raft/configuration.hpp"
 #include "repair/live_content.hpp"
 #include "repair/salvage.hpp"
+#include "schema/compatibility/retyping.hpp"
+#include "schema/compatibility/type_check.hpp"
 #include "state/checkpoints/directory.hpp"
 #include "state/checkpoints/loaded.hpp"
-#include "state/compatibility/retyping.hpp"
-#include "state/compatibility/type_check.hpp"
-#include "state/lmdb/lock_file.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::repair {
@@ -67,7 +67,7 @@ class Examiner {
     } else if (!lock && !(lock.error() == Errc::not_found)) {
       return problem("directory", lock.error());
     }
-    markers_ = datadir::check_markers(files_, dir());
+    markers_ = datadir::check_markers(files_, dir()).second;
     if (report(datadir::Finding::Check::creation)) return;
     auto identity = datadir::read_identity(files_, datadir::identity_path(dir()));
     if (!identity) old_ = convert::read_old_identity(files_, dir()).value_or(std::nullopt);

@@ -15,6 +15,7 @@
 
 #include "datadir/identity.hpp"
 #include "datadir/interruption.hpp"
+#include "engine/lmdb/checkpoint.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
 #include "flotilla/types.hpp"
@@ -23,7 +24,6 @@
 #include "raft/configuration.hpp"
 #include "repair/indexes.hpp"
 #include "state/copies/content.hpp"
-#include "state/lmdb/checkpoint.hpp"
 
 namespace flotilla::repair {
 

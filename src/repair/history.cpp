@@ -316,7 +316,7 @@ Result<std::unique_ptr<state::Store>> History::replay(const std::filesystem::pat
                                    .log_sink = log_sink_or_default(options_.log_sink),
                                    .may_map_less = true},
                                   commands);
-  if (store ? (*store)->damage().has_value() : store.error() == Errc::damaged) {
+  if (store ? (*store)->disk().damage().has_value() : store.error() == Errc::damaged) {
     return fail(Errc::damaged,
                 fmt::format("the database of {} is damaged: `flotilla doctor` says where. Add --backup FILE",
                             options_.member_dir.string()));
@@ -364,7 +364,7 @@ Result<void> History::set_skipped(state::Store& store, Index last) {
   if (interruption && !interruption->was_applied && interruption->command.entry.index <= last.next()) {
     log_line(log_sink_or_default(options_.log_sink), LogLevel::warning, "{}", interruption->text());
   }
-  store.safeguards().skipped = std::move(*skipped);
+  store.machine().safeguards().skipped = std::move(*skipped);
   return {};
 }
 

@@ -12,6 +12,7 @@
 #include "datadir/identity.hpp"
 #include "datadir/read_only_files.hpp"
 #include "datadir/start.hpp"
+#include "engine/lmdb/checkpoint.hpp"
 #include "flotilla/command.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/replay.hpp"
@@ -19,7 +20,6 @@
 #include "log/log.hpp"
 #include "raft/configuration.hpp"
 #include "raft/entry.hpp"
-#include "state/lmdb/checkpoint.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::repair {

@@ -8,15 +8,15 @@
 
 #include <fmt/format.h>
 
-#include "base/declarations.hpp"
 #include "base/printable.hpp"
+#include "commands/declarations.hpp"
 #include "encoding/type_tree.hpp"
-#include "state/compatibility/rule_check.hpp"
-#include "state/compatibility/type_check.hpp"
+#include "engine/runs/chunk.hpp"
+#include "schema/compatibility/rule_check.hpp"
+#include "schema/compatibility/type_check.hpp"
+#include "schema/declared/declared.hpp"
 #include "state/copies/stored_tree.hpp"
 #include "state/rows/checksums.hpp"
-#include "state/runs/chunk.hpp"
-#include "state/schema/declared.hpp"
 #include "state/values/row_errors.hpp"
 #include "state/values/stored_schema.hpp"
 

@@ -14,8 +14,8 @@
 
 #include "base/codec.hpp"
 #include "base/error_codec.hpp"
+#include "engine/lmdb/lmdb.hpp"
 #include "raft/configuration.hpp"
-#include "state/lmdb/lmdb.hpp"
 #include "state/values/stored_schema.hpp"
 
 namespace flotilla::repair {

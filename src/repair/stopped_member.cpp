@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "base/command_label.hpp"
+#include "commands/command_label.hpp"
 #include "datadir/identity.hpp"
 #include "datadir/layout.hpp"
 #include "datadir/skip.hpp"

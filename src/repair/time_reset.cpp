@@ -45,7 +45,7 @@ Result<std::unique_ptr<journal::Journal>> begin_spooling(files::FileSystem& file
   const state::Applied& applied = store.applied();
   auto journal = journal::Journal::open(
       files, options, {.applied = {applied.index, applied.digest}, .log_end = applied.index, .time = applied.time});
-  if (journal) store.record_effects((*journal)->backlog());
+  if (journal) store.machine().record_effects((*journal)->backlog());
   return journal;
 }
 
@@ -82,8 +82,8 @@ Result<void> move_table_times(files::FileSystem& files, const std::filesystem::p
     if (auto spooled = *journal ? (*journal)->spool((*journal)->backlog().seal()) : Result<void>(); !spooled)
       return spooled;
   } while (!from.empty());
-  if (auto taken = (*store)->checkpoint(); !taken) return taken;
-  state::Checkpoint checkpoint = (*store)->last_checkpoint();
+  if (auto taken = (*store)->disk().checkpoint(); !taken) return taken;
+  state::Checkpoint checkpoint = (*store)->disk().last_checkpoint();
   (*store)->close();
   checkpoint.installed = true;  // the log begins after it
   return state::write_checkpoint(directory, checkpoint, true, files);

@@ -101,7 +101,7 @@ void SnapshotSender::connected(const std::shared_ptr<Transfer>& transfer) {
 bool SnapshotSender::is_needlessly_large(const state::SnapshotCopy& copy, NodeId receiver) const {
   const auto failures = failures_.find(receiver);
   if (failures == failures_.end() || !failures->second.was_refused) return false;
-  const std::uint64_t contents = store_.contents_bytes();
+  const std::uint64_t contents = store_.disk().contents_bytes();
   return contents + contents / 64 + snapshot_chunk_bytes < copy.bytes();
 }
 
@@ -117,11 +117,12 @@ void SnapshotSender::make_copy() {
                 alive = std::weak_ptr(alive_), &loop = loop_, &store = store_] {
     if (alive.expired()) return;  // a member that stops must not wait for a copy
     // A small copy may use the reserve, so that a cluster can move away from a full disk.
-    const bool is_small = store.contents_bytes() <= reserve / 4;
+    const bool is_small = store.disk().contents_bytes() <= reserve / 4;
     const auto has_stopped = [&] { return alive.expired(); };
-    Result<Copy> copy = store.copy(path, is_small ? 0 : reserve, has_stopped).map([](state::SnapshotCopy&& made) {
-      return Copy(std::make_shared<const state::SnapshotCopy>(std::move(made)));
-    });
+    Result<Copy> copy =
+        store.disk().copy(path, is_small ? 0 : reserve, has_stopped).map([](state::SnapshotCopy&& made) {
+          return Copy(std::make_shared<const state::SnapshotCopy>(std::move(made)));
+        });
     loop.post([this, alive, copy = std::move(copy)]() mutable {
       if (!alive.expired()) copied(std::move(copy));
     });
@@ -178,7 +179,7 @@ void SnapshotSender::drop_refused_copy(std::uint64_t bytes_max) {
   FLOTILLA_ASSERT_ON(loop_);
   if (!newest_ || is_newest_used() || newest_->bytes() > bytes_max) return;
   const bool was_refused = std::ranges::any_of(failures_, [](const auto& one) { return one.second.was_refused; });
-  if (was_refused && newest_->applied().index < store_.last_checkpoint().index) keep(nullptr);
+  if (was_refused && newest_->applied().index < store_.disk().last_checkpoint().index) keep(nullptr);
 }
 
 bool SnapshotSender::is_newest_used() const {

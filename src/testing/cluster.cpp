@@ -8,12 +8,12 @@
 
 #include <fmt/format.h>
 
-#include "base/command_label.hpp"
+#include "commands/command_label.hpp"
 #include "db/open/option_checks.hpp"
 #include "db/tokens/callers.hpp"
 #include "flotilla/testing.hpp"
-#include "state/compatibility/verify.hpp"
-#include "state/migration/driver.hpp"
+#include "schema/compatibility/verify.hpp"
+#include "schema/migration/driver.hpp"
 #include "state/store.hpp"
 #include "state/txn/read_value.hpp"
 #include "testing/final_history.hpp"

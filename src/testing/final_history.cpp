@@ -4,8 +4,8 @@
 
 #include <fmt/format.h>
 
-#include "base/command_label.hpp"
 #include "base/printable.hpp"
+#include "commands/command_label.hpp"
 #include "state/apply/observed_commands.hpp"
 #include "state/values/digest.hpp"
 
@@ -29,7 +29,7 @@ void FinalHistory::collect_votes(const Machine& machine) {
   const state::VoteChain& chain = runner.votes.chain;
   const std::uint64_t database = runner.votes.database;
   const Index known = chain.last();
-  machine.member().storage().store().votes().update(runner.votes);
+  machine.member().storage().store().machine().votes().update(runner.votes);
   const Index after = runner.votes.database == database ? std::max(known, chain.first()) : chain.first();
   for (Index index = after.next(); chain.has(index); ++index) {
     const std::uint64_t digest = chain.at(index).digest;

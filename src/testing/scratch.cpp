@@ -8,15 +8,16 @@
 
 #include <fmt/format.h>
 
-#include "base/command_label.hpp"
 #include "base/random.hpp"
+#include "commands/command_label.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "flotilla/testing.hpp"
 #include "raft/entry.hpp"
+#include "schema/compatibility/verify.hpp"
+#include "schema/migration/driver.hpp"
+#include "schema/program.hpp"
 #include "state/access/sign_in_rows.hpp"
 #include "state/apply/observed_commands.hpp"
-#include "state/compatibility/verify.hpp"
-#include "state/migration/driver.hpp"
 #include "state/store.hpp"
 #include "state/txn/read_value.hpp"
 #include "state/values/payload.hpp"
@@ -78,6 +79,7 @@ struct Scratch::Parts {
   const Commands commands;
   Referee referee;
   Database database;
+  const state::Program program{*database.store, {}};
   std::vector<raft::Entry> log;
   std::vector<Write> writes;
   std::uint64_t time = first_time;
@@ -92,7 +94,7 @@ Scratch::Scratch(const Commands& commands) : parts_(std::make_unique<Parts>(comm
       parts_->apply(raft::EntryType::session, SharedBytes(state::encode_session({NodeId{1}, 1, session, {}})));
   if (!opened) throw std::runtime_error(opened.error().message());
   const state::MigrationTarget migrating{
-      .status = [this] { return Status{.steps = parts_->database.store->steps()}; },
+      .status = [this] { return Status{.steps = parts_->program.steps()}; },
       .call = [this](const state::StepCall& step,
                      const CallOptions&) { return command(step.command, {step.args.at(0)}); },
       .now = [this] { return std::chrono::microseconds(parts_->time); },
@@ -118,7 +120,7 @@ Result<Bytes> Scratch::command(std::string_view name, std::span<const std::strin
   if (args.size() > state::args_max) {
     return fail(Errc::invalid_argument, fmt::format("a command has at most {} arguments", state::args_max));
   }
-  const auto step = parts_->database.store->complete_step(name, args);
+  const auto step = parts_->program.complete_step(name, args);
   if (step && !*step) return fail(step->error());
   std::vector<std::string_view> step_views;
   if (step) name = (*step)->command, args = step_views = {(*step)->args.begin(), (*step)->args.end()};
@@ -173,8 +175,8 @@ Result<void> Scratch::pass_time(std::chrono::microseconds span) {
     return unknown;
   };
   parts_->writes.clear();
-  while (store.next_timer() <= end) {
-    parts_->time = std::max(parts_->time, store.next_timer());
+  while (store.machine().next_timer() <= end) {
+    parts_->time = std::max(parts_->time, store.machine().next_timer());
     const auto due = store.due_timers(parts_->time, {}, is_unknown).value().commands;
     if (due.empty()) break;
     for (const SharedBytes& command : due) {

@@ -34,7 +34,7 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <flotilla/detail/confirmation.hpp>
+#include <flotilla/detail/host.hpp>
 #include <flotilla/flotilla.hpp>
 
 #include "commands.hpp"
@@ -136,9 +136,10 @@ class Service {
       if (!txn) return answer(failure(txn.error()));
       const std::string text = ok(txn->index().value, value(*txn, table, key));
       if (is_local) return answer(text);
-      detail::when_confirmed(db_, detail::SeenState::of(*txn),
-                             [answer, text](const Result<void>& done) { answer(done ? text : failure(done.error())); },
-                             {.timeout = std::chrono::seconds(2)});
+      detail::Host(db_).when_confirmed(
+          detail::SeenState::of(*txn),
+          [answer, text](const Result<void>& done) { answer(done ? text : failure(done.error())); },
+          {.timeout = std::chrono::seconds(2)});
     };
     if (is_local) return look();
     db_.barrier([look, answer](const Result<Index>& reached) { reached ? look() : answer(failure(reached.error())); },

@@ -10,7 +10,7 @@
 #include "client/record.hpp"
 #include "db/threads/job_queue.hpp"
 #include "flotilla/client.hpp"
-#include "flotilla/detail/long_jobs.hpp"
+#include "flotilla/detail/host.hpp"
 #include "net/links/mux.hpp"
 #include "net/wire/frame.hpp"
 #include "support/db_fixture.hpp"
@@ -99,7 +99,7 @@ TEST_CASE("a client's backup waits until the previous one is gone, and a compari
   Cluster cluster(1);
   REQUIRE(cluster[0].command("put", {"a", "b"}).get());
   std::promise<Result<Backup>> made;
-  detail::make_backup_to_send(cluster[0], [&](Result<Backup> backup) { made.set_value(std::move(backup)); }, {});
+  detail::Host(cluster[0]).make_backup_to_send([&](Result<Backup> backup) { made.set_value(std::move(backup)); }, {});
   std::optional<Backup> previous = made.get_future().get().value();
   Client client = Client::open(cluster[0].client_options()).value();
   auto second = std::async(std::launch::async, [&] { return client.backup(cluster.path() / "second"); });

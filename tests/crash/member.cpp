@@ -157,7 +157,7 @@ Result<void> CrashMember::append(std::optional<raft::HardState> hard_state, std:
     entries_.insert(entries_.end(), entries.begin(), entries.end());
     if (options_.state_first && from == truth_.last() + 1) {
       if (auto done = commit(last()); !done) return done;
-      if (auto done = started().store().checkpoint(); !done) return done;
+      if (auto done = started().store().disk().checkpoint(); !done) return done;
     }
   }
   log_writer_->submit({++sequence_, hard_state, std::nullopt, std::move(entries), Index{commit_index_}});
@@ -207,7 +207,7 @@ Result<state::SnapshotCopy> CrashMember::copy_of_truth() const {
     std::vector<raft::Entry> entries;
     for (std::uint64_t i = 1; i <= truth_.last(); ++i) entries.push_back(truth_.entry(i));
     if (auto applied = (*store)->apply(entries); !applied) return fail(applied.error());
-    return (*store)->copy(directory / "copy");
+    return (*store)->disk().copy(directory / "copy");
   }();
   std::filesystem::remove_all(directory, ignored);
   return copy;
@@ -275,13 +275,15 @@ Result<void> CrashMember::checkpoint() {
     const auto kind = copies ? flotilla::state::CheckpointKind::copy : flotilla::state::CheckpointKind::in_place;
     return started()
         .store()
+        .disk()
         .finish_checkpoint(
             *begun, [] { return true; }, kind)
         .map([](Index) {});
   }
   // A member applies more entries between its flush and the beginning of its checkpoint.
   state::Store& store = started().store();
-  auto begun = store.applied_index().value % 3 == 0 ? store.begin_flushed_checkpoint() : store.begin_checkpoint();
+  auto begun =
+      store.applied_index().value % 3 == 0 ? store.disk().begin_flushed_checkpoint() : store.disk().begin_checkpoint();
   if (!begun) return fail(begun.error());
   checkpoint_ = std::move(*begun);
   return {};
@@ -296,7 +298,7 @@ Result<void> CrashMember::close() {
 }
 
 Result<void> CrashMember::copy() {
-  auto copy = started().store().copy(started().directory().outgoing(++copies_));
+  auto copy = started().store().disk().copy(started().directory().outgoing(++copies_));
   if (!copy) return fail(copy.error());
   return {};
 }

@@ -83,9 +83,9 @@ class CrashMember {
   /// The index of the last checkpoint. A restart applies only entries after it.
   /// Lets the data file show what is applied.
   void flush() const {
-    if (member_ && !started().store().flush()) throw std::runtime_error("the write buffer was not stored");
+    if (member_ && !started().store().disk().flush()) throw std::runtime_error("the write buffer was not stored");
   }
-  std::uint64_t checkpoint_index() const { return started().store().last_checkpoint().index.value; }
+  std::uint64_t checkpoint_index() const { return started().store().disk().last_checkpoint().index.value; }
   /// Closes the member, which takes a last checkpoint.
   flotilla::Result<void> close();
   /// Copies the database, as for a snapshot to another member.

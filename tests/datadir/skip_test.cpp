@@ -350,9 +350,9 @@ TEST_CASE("the copy of a compaction skips the same entries while it catches up")
   const TempDir directory;
   const auto store = open_store(directory / "state");
   const std::vector entries{first_entry(), command_entry(2, "put", {"k", "v"})};
-  store->safeguards().skipped = {state::id_of(entries[1])};
+  store->machine().safeguards().skipped = {state::id_of(entries[1])};
   REQUIRE(store->apply(std::span(entries).first(1)));
-  REQUIRE(store->compact_to(directory / "copy", 0));
+  REQUIRE(store->disk().compact_to(directory / "copy", 0));
   const auto copy = store->open_compacted(directory / "copy").value();
   CHECK_FALSE(copy->apply(entries).value().at(0).result);
 }

@@ -1,4 +1,4 @@
-// How hints are registered, and the preloading of the file. tests/state/lmdb/cold_pages_test.cpp has the effects of hints.
+// How hints are registered, and the preloading of the file. tests/engine/lmdb/cold_pages_test.cpp has the effects of hints.
 #include <doctest/doctest.h>
 
 #include <cstdint>

@@ -29,6 +29,7 @@
 #   typed_files   Compare a CSV import and export of a million typed rows with the sqlite3 shell. Argument: the number of rounds.
 #   journal       Measure the journal, the background check and a restore. Argument: the number of rounds.
 #   footprint     Measure what a small program pays: compile time, size, disk, and idle memory and processor time.
+#   compile       Compare the time to compile a source with that of the previous release. Arguments: the sources.
 #   allocations   Count allocations per log entry. --stacks says where they happen.
 #   watchers      Let 1,000 watchers follow 10,000 changes per second over HTTP, and kill the leader.
 #                 Arguments: the number of watchers, and the changes per second.
@@ -97,6 +98,7 @@ case ${1:-} in
   '') bench_manual ;;
   -*) build_peers && exec "${compare[@]}" "$@" ;;
   browser | domain | watchers) "bench_$1" "${@:2}" ;;
+  compile) exec tests/bench/compile_time.py "${@:2}" ;;
   footprint) build release packaging/libflotilla-c.so.1 && exec tests/install/footprint.py build/release ;;
   *)
     [ -n "${programs[$1]:-}" ] || die "there is no benchmark \"$1\"" "./dev bench --help lists them"

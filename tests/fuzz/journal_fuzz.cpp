@@ -26,7 +26,7 @@ std::string sound_volume() {
   static_cast<void>(std::atexit([] { std::filesystem::remove_all(scratch()); }));
   journal::Backlog backlog(64U << 20);
   test::RandomWork work(scratch() / "source");
-  work.store->record_effects(backlog);
+  work.store->machine().record_effects(backlog);
   work.apply(12);
   journal::Volume volume = backlog.find(Index{1}).value_or(journal::Volume());
   const auto schema = std::make_shared<state::StoredSchema>();

@@ -7,7 +7,7 @@
 
 #include "cli/value_types.hpp"
 #include "flotilla/detail/row_files.hpp"
-#include "flotilla/detail/type_text.hpp"
+#include "flotilla/detail/type_info.hpp"
 #include "flotilla/keys.hpp"
 #include "fuzz/seeds.hpp"
 #include "state/values/stored_schema.hpp"

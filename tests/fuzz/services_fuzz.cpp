@@ -64,7 +64,7 @@ struct Disk {
                             .time = 5,
                             .payload = SharedBytes(raft::encode(configuration))};
     check(store->apply({&first, 1}).has_value());
-    copy.emplace(store->copy(scratch / "copy").value());
+    copy.emplace(store->disk().copy(scratch / "copy").value());
   }
   std::optional<state::Directory> directory;
   std::unique_ptr<state::Store> store;

@@ -77,7 +77,7 @@ std::string make_sound() {
                                  : command_entry(i, "add", "key" + std::to_string(i / 100), key + value.substr(0, 60)));
   }
   if (!store->apply(entries)) std::abort();
-  const auto copy = store->copy(scratch / "copy").value();
+  const auto copy = store->disk().copy(scratch / "copy").value();
   return copy.read(0, copy.bytes()).value();
 }
 

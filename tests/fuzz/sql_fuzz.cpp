@@ -5,11 +5,11 @@
 #include <vector>
 
 #include "cli/value_types.hpp"
-#include "flotilla/detail/type_text.hpp"
+#include "flotilla/detail/type_info.hpp"
 #include "flotilla/selection.hpp"
 #include "fuzz/seeds.hpp"
-#include "sql/tokens.hpp"
-#include "sql/typing.hpp"
+#include "sql/typing/tokens.hpp"
+#include "sql/typing/typing.hpp"
 
 namespace {
 

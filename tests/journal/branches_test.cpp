@@ -147,7 +147,7 @@ TEST_CASE("a later digest vouches for records that were unconfirmed when a copy 
   CHECK(source.journal->coverage({}).gaps.back().span.before == Index{30});
 
   journal::Backlog other(1U << 20);
-  source.work.store->record_effects(other);
+  source.work.store->machine().record_effects(other);
   source.work.apply(5);
   REQUIRE(source.journal->spool_fetched(other.find(Index{31}).value_or(journal::Volume())));
   REQUIRE(source.journal->copy(Journaled::cluster));

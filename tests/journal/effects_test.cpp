@@ -20,7 +20,7 @@ TEST_CASE("a restore has the tables, timers, request ids, versions and members o
       CHECK(source.restore(index).value().backup == Index{1});
       const auto store =
           state::Store::open({.directory = source.directory / "restored/state", .map_size = 64U << 20}, {}).value();
-      CHECK_FALSE(store->damage().has_value());
+      CHECK_FALSE(store->disk().damage().has_value());
       CHECK(own_rows(*store) == rows);
     }
   }
@@ -66,7 +66,7 @@ TEST_CASE("a backup gets its name only once the volumes reach it") {
   REQUIRE(source.journal->write(Journaled::cluster, source.journal->backlog().seal()));
   source.work.apply(5);
   source.journal->archiver().backup_ended(
-      source.work.store->backup(source.journal->archiver().begin_backup().value_or(""), Journaled::cluster, 0));
+      source.work.store->disk().backup(source.journal->archiver().begin_backup().value_or(""), Journaled::cluster, 0));
   REQUIRE(source.journal->write(Journaled::cluster, 0));
   CHECK(source.chains().at(0).backups.empty());
   source.write();

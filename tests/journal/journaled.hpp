@@ -27,7 +27,7 @@ struct Journaled {
     journal = journal::Journal::open(files::posix_file_system(), options,
                                      {member, newest(), log_end.value_or(applied()), nullptr, time})
                   .value();
-    work.store->record_effects(journal->backlog());
+    work.store->machine().record_effects(journal->backlog());
   }
   Index applied() const { return work.store->applied_index(); }
   DigestAt newest() const { return {applied(), work.store->applied().digest}; }
@@ -50,7 +50,7 @@ struct Journaled {
   void write() const {
     REQUIRE(journal->write(cluster, journal->backlog().seal()));
     if (const auto path = journal->archiver().begin_backup())
-      journal->archiver().backup_ended(work.store->backup(*path, cluster, 0));
+      journal->archiver().backup_ended(work.store->disk().backup(*path, cluster, 0));
     REQUIRE(journal->write(cluster, 0));
   }
   Result<repair::RestoredMoment> restore(std::optional<Index> index, std::optional<std::uint64_t> time = {},

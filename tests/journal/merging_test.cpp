@@ -129,7 +129,7 @@ journal::Chain write_and_merge(Journaled& source) {
                         std::filesystem::copy_options::recursive);
   source.work.clock_ahead = one_hour;
   source.advance(5);
-  while (source.journal->archiver().prune(source.work.store->applied_time(), journal::no_end, {})) {
+  while (source.journal->archiver().prune(source.work.store->machine().applied_time(), journal::no_end, {})) {
   }
   return before;
 }
@@ -164,7 +164,7 @@ TEST_CASE("the parts of a merged volume that is damaged are not removed") {
                         std::filesystem::copy_options::recursive | std::filesystem::copy_options::skip_existing);
   source.start(NodeId{7});
   source.advance(1);
-  while (source.journal->archiver().prune(source.work.store->applied_time(), journal::no_end, {})) {
+  while (source.journal->archiver().prune(source.work.store->machine().applied_time(), journal::no_end, {})) {
   }
   CHECK(std::filesystem::exists(before.volume_path(before.volumes.at(3))));
 }

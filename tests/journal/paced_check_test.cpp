@@ -17,7 +17,7 @@ Result<unsigned> check_once(RandomWork& work, unsigned entries) {
   state::IncrementalScrub check;
   unsigned steps = 0;
   do {
-    check.read_pages(work.store->database(), 40'000);
+    check.read_pages(work.store->databases().get(), 40'000);
     if (entries > 0) work.apply(entries);
     check.track_changes();
     if (entries > 0) work.apply(entries);
@@ -33,8 +33,8 @@ TEST_CASE("the background check raises no alarm while commands write, fail and c
     RandomWork work(directory / "state", buffer_bytes);
     work.apply(1000);
     for (unsigned round = 1; round <= 12; ++round) {
-      REQUIRE(check_once(work, round).value() > work.store->database()->catalog()->size());
-      REQUIRE(work.store->checkpoint());
+      REQUIRE(check_once(work, round).value() > work.store->databases().get()->catalog()->size());
+      REQUIRE(work.store->disk().checkpoint());
     }
   }
 }
@@ -47,7 +47,7 @@ TEST_CASE("the background check finds a changed value, also while commands run")
     // The last byte of a match in a page's free space can be the size of the next node.
     REQUIRE(change_bytes(directory / "state/data.mdb", value, std::string(value).replace(5, 1, 1, 'f')) > 0);
     CHECK_FALSE(check_once(work, value.size() == 100 ? 2 : 0));
-    CHECK(work.store->damage().has_value());
+    CHECK(work.store->disk().damage().has_value());
   }
 }
 
@@ -57,7 +57,7 @@ TEST_CASE("the background check finds a damaged head in each page that a start w
   work.apply(600);
   const auto file =
       files::posix_file_system().open(directory / "state/data.mdb", files::FileSystem::Mode::open).value();
-  const state::MetaPage meta = work.store->database()->environment().pin_with_meta().value().second;
+  const state::MetaPage meta = work.store->databases().get()->environment().pin_with_meta().value().second;
   unsigned found = 0;
   for (std::uint64_t page = 2; page <= meta.last_page(); ++page) {
     const std::uint64_t at = page * meta.page_bytes() + 10;

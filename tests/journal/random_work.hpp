@@ -82,7 +82,7 @@ class RandomWork {
     }
     if (uses_sessions) log.insert(log.end(), entries.begin(), entries.end());
     while (applied.index < entries.back().index) store->apply(entries).value();
-    if (store->buffer_usage().has_sealed && !store->flush()) std::abort();
+    if (store->disk().buffer_usage().has_sealed && !store->disk().flush()) std::abort();
   }
 
   std::unique_ptr<state::Store> store;

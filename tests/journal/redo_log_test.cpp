@@ -27,7 +27,7 @@ struct RedoWork {
     REQUIRE(disk.make_directory("/redo"));
     work.uses_sessions = true;
     work.store->keep_redo_log(open());
-    work.store->record_effects(effects);
+    work.store->machine().record_effects(effects);
   }
   std::shared_ptr<state::RedoLog> open(std::uint64_t reserve_bytes = 0) {
     return std::make_shared<state::RedoLog>(disk, "/redo", reserve_bytes,
@@ -61,7 +61,7 @@ TEST_CASE("a store without commands redoes the rows, sessions and journal of a t
                                          {})
                           .value();
     CollectedEffects effects;
-    twin->record_effects(effects);
+    twin->machine().record_effects(effects);
     for (unsigned round = 0; round < 30; ++round) {
       for (unsigned batch = 0; batch < 3; ++batch) first.work.apply(1 + (round + batch) % 23);
       const state::RedoSegment segment = first.open()->read(first.applied());

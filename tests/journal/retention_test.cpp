@@ -11,7 +11,7 @@ void run_for(Journaled& source, unsigned seconds, Index consumed = Index{UINT64_
   for (unsigned half = 0; half < 2 * seconds; ++half) {
     source.work.apply(50);
     source.write();
-    source.journal->archiver().prune(source.work.store->applied_time(), consumed, removed);
+    source.journal->archiver().prune(source.work.store->machine().applied_time(), consumed, removed);
   }
   source.journal->backlog().confirm(source.applied());
   CHECK(source.check().problems.empty());

@@ -137,7 +137,7 @@ TEST_CASE("no file expires during a conflict") {
   const std::string folder(copy.chains().back().folder());
   for (unsigned count = 0; count < 12; ++count) {
     original.advance(50);
-    original.journal->archiver().prune(original.work.store->applied_time(), journal::no_end, {});
+    original.journal->archiver().prune(original.work.store->machine().applied_time(), journal::no_end, {});
   }
   CHECK(original.restore({}, {}, folder).value().last == of_copy);
 }

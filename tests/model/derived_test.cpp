@@ -1,6 +1,7 @@
 // Indexes, totals and references agree with their rows after an edit of the program, or else are refused.
 #include "model/life.hpp"
-#include "state/compatibility/own_program.hpp"
+#include "schema/program.hpp"
+#include "testing/temp_dir.hpp"
 
 namespace flotilla::model_test::derived {
 namespace {
@@ -77,12 +78,14 @@ TEST_CASE("a difference that an earlier release may have left is reported, and p
   state::ProgramNotes::of(program).add_to(nodes.shapes[self]);
   for (int start = 0; start < 2; ++start) {
     std::string log;
-    state::OwnProgram own(program, [&](LogLevel, std::string_view line) { log += line; });
-    own.resume(self, false);
+    const testing::TempDir directory;
+    const auto store = state::Store::open({.directory = directory / "state", .sync = false}, program).value();
+    state::Program own(*store, {.log_sink = [&](LogLevel, std::string_view line) { log += line; }});
+    REQUIRE_OK(own.check(self, false));
     state::PassProgress progress;
     REQUIRE_OK(own.check_checkpoint({db.txn(), nodes, {}, progress}));
     CHECK(log.find("for the row 6000. DB::migrate() builds it again") != std::string::npos);
-    own.add_to(nodes.shapes[self]);
+    nodes.shapes[self].merge(own.command_shapes());
   }
   CHECK(!table(db.txn()).ready(revenue));
   REQUIRE_OK(db.migrate(0));

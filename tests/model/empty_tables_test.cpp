@@ -1,4 +1,4 @@
-// An empty table accepts any new types: src/state/compatibility/retyping.hpp.
+// An empty table accepts any new types: src/schema/compatibility/retyping.hpp.
 #include <cstdint>
 #include <string>
 

@@ -1,6 +1,6 @@
 // The leader chooses the version of a command by its own database, which may lag behind those of other members.
 #include "model/shop.hpp"
-#include "state/migration/steps.hpp"
+#include "schema/migration/steps.hpp"
 #include "testing/machine.hpp"
 #include "testing/temp_dir.hpp"
 

@@ -2,7 +2,7 @@
 #include <map>
 #include <set>
 
-#include "base/declarations.hpp"
+#include "commands/declarations.hpp"
 #include "encoding/meaning.hpp"
 #include "flotilla/model/decimal.hpp"
 #include "member/leader/command_sets.hpp"

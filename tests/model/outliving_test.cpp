@@ -1,6 +1,6 @@
 // A cursor, a name, a value or a request that a change of the program overtakes keeps its meaning, or is refused.
 #include "encoding/web_text.hpp"
-#include "flotilla/detail/reading.hpp"
+#include "flotilla/detail/catalog_view.hpp"
 #include "model/life.hpp"
 
 namespace flotilla::model_test::outliving {
@@ -87,10 +87,10 @@ TEST_CASE("the old name of a table is refused until a program drops it") {
   REQUIRE_OK(db.migrate(0));
   REQUIRE_OK(db.open(job(accounts<int>("new"))));
   CHECK_SAYS(db.call(0, stray), "the table old was renamed to new");
-  CHECK_SAYS(detail::Reading::check_name(db.txn(), "old"), "the table old was renamed to new");
+  CHECK_SAYS(detail::CatalogView(db.txn()).check_name("old"), "the table old was renamed to new");
   REQUIRE_OK(db.open(job(accounts<int>("new")).add(model::dropped("old"))));
   REQUIRE_OK(db.migrate(0));
-  REQUIRE_OK(detail::Reading::check_name(db.txn(), "old"));
+  REQUIRE_OK(detail::CatalogView(db.txn()).check_name("old"));
   REQUIRE_OK(db.call(0, stray));
 }
 

@@ -1,7 +1,7 @@
 // An index equals its rows through every edit, and no step takes away what a command, a timer or a reader relies on.
 #include "model/life.hpp"
+#include "schema/declared/schema_access.hpp"
 #include "state/rows/rows.hpp"
-#include "state/schema/schema_access.hpp"
 #include "state/txn/database.hpp"
 
 namespace flotilla::model_test::repair {

@@ -1,5 +1,5 @@
 // References, checks and totals hold through every write, and through every change of the schema.
-#include "base/declarations.hpp"
+#include "commands/declarations.hpp"
 #include "flotilla/model/recorded.hpp"
 #include "model/life.hpp"
 #include "state/rows/rows.hpp"

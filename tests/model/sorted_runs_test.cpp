@@ -4,11 +4,11 @@
 #include <set>
 
 #include "base/random.hpp"
+#include "engine/runs/chunk.hpp"
 #include "model/life.hpp"
 #include "model/shop.hpp"
-#include "state/migration/throttle.hpp"
+#include "schema/migration/throttle.hpp"
 #include "state/rows/rows.hpp"
-#include "state/runs/chunk.hpp"
 #include "state/txn/database.hpp"
 #include "state/txn/table_access.hpp"
 #include "state/txn/verification.hpp"

@@ -3,8 +3,8 @@
 #include <map>
 
 #include "model/shop.hpp"
-#include "state/migration/steps.hpp"
-#include "state/migration/throttle.hpp"
+#include "schema/migration/steps.hpp"
+#include "schema/migration/throttle.hpp"
 #include "state/rows/rows.hpp"
 #include "state/txn/database.hpp"
 #include "state/txn/table_access.hpp"

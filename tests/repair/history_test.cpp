@@ -359,7 +359,7 @@ TEST_CASE("a replay is refused if the log does not continue the backup") {
       REQUIRE(store->apply({&entry, 1}));
     }
     const ClusterId same = open_db(past.options).status().cluster_id;
-    REQUIRE(store->backup(past.dir / "other history", same, 0));
+    REQUIRE(store->disk().backup(past.dir / "other history", same, 0));
     options.backup = past.dir / "other history";
     CHECK(refusal("do not belong together") == make_error_code(Errc::invalid_argument));
   }

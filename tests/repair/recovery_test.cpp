@@ -444,7 +444,7 @@ TEST_CASE("a power loss during a backup leaves a complete file or none") {
   const auto entry = first_entry();
   REQUIRE(store->apply({&entry, 1}));
   const Path file = place / "backup";
-  REQUIRE(store->compact_to(dir / "copy", 0));
+  REQUIRE(store->disk().compact_to(dir / "copy", 0));
   const std::string data = files::read_file(files::posix_file_system(), dir / "copy" / "data.mdb").value();
   state::SnapshotHasher hasher;
   hasher.add(data);
@@ -589,7 +589,7 @@ TEST_CASE("a changed command is still refused after a salvage") {
 TEST_CASE("a backup that cannot be restored does not pass its check") {
   const TempDir directory;
   const Path file = directory / "backup";
-  REQUIRE(open_store(directory / "without_members")->backup(file, {1, 1}, 0).has_value());
+  REQUIRE(open_store(directory / "without_members")->disk().backup(file, {1, 1}, 0).has_value());
   REQUIRE_FALSE(restored(file, directory / "restored").has_value());
   const auto content = verified(file);
   REQUIRE_FALSE(content.has_value());

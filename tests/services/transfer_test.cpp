@@ -460,7 +460,7 @@ TEST_CASE("a snapshot whose index is not the announced one is refused") {
   Receiver to(world);
   Place place;
   place.write(10);
-  const auto copy = place.store->copy(place.dir / "copy").value();
+  const auto copy = place.store->disk().copy(place.dir / "copy").value();
   Host host(world.network, world.scheduler, "raw");
   RawSender raw(world, host, 5);
   std::string body;
@@ -550,7 +550,7 @@ TEST_CASE("a receiver that refuses its snapshots does not keep the log from bein
   REQUIRE(world.scheduler.run_until([&] { return !from.failed.empty(); }, 10s));
   from.sender->send(receiver_member, Term{2}, Index{1});
   from.place.write(10);
-  REQUIRE(from.place.store->checkpoint());
+  REQUIRE(from.place.store->disk().checkpoint());
   from.sender->tick(waiting);
   from.sender->drop_refused_copy(1);
   CHECK(from.sender->first_needed() == Index{10});

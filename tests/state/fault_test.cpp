@@ -15,9 +15,9 @@
 #include <fcntl.h>
 #include <sys/mman.h>
 
+#include "engine/lmdb/page.hpp"
 #include "state/checkpoints/directory.hpp"
 #include "state/copies/snapshot.hpp"
-#include "state/lmdb/page.hpp"
 #include "state/support.hpp"
 
 using namespace state_test;
@@ -188,7 +188,7 @@ TEST_CASE("any call of LMDB that fails stops applying for good, and the batch ta
       Rig rig;
       REQUIRE(rig.session(1, 1, 5));
       REQUIRE(rig.command("count", {"t", "n"}, {5, 1}));
-      REQUIRE(rig.store().checkpoint());
+      REQUIRE(rig.store().disk().checkpoint());
       put_plan = {after, one.code, 1};
       const std::vector<Entry> entries{command_entry(3, "count", {"t", "n"}, {5, 2}),
                                        command_entry(4, "put", {"new", "k", "v"}, {5, 3})};
@@ -269,7 +269,7 @@ TEST_CASE("if LMDB refuses a commit for its list of free pages, the writes are m
   CHECK(rig.command("count", {"t", "n"}).value() == "1");
   CHECK(commit_plan.times == 0);
   commit_plan = {0, MDB_PAGE_FULL, 2};
-  CHECK(rig.store().release_pages());
+  CHECK(rig.store().disk().release_pages());
   CHECK(commit_plan.times == 0);
   rig.reopen();
   CHECK(rig.table("t")->get("n") == "1");
@@ -279,7 +279,7 @@ TEST_CASE("if LMDB refuses a commit for its list of free pages, the writes are m
 TEST_CASE("a full disk at a meta page is a fault, because LMDB does not go on when space returns") {
   Rig rig;
   REQUIRE(rig.command("put", {"t", "k", "1"}));
-  REQUIRE(rig.store().checkpoint());
+  REQUIRE(rig.store().disk().checkpoint());
   commit_plan = {0, ENOSPC, 1};
   fails_at_meta_page = true;
   Result<void> written;
@@ -287,7 +287,7 @@ TEST_CASE("a full disk at a meta page is a fault, because LMDB does not go on wh
     written = rig.apply({command_entry(2, "put", {"t", "k", "2"})}).map([](const auto&) {});
   }
   SUBCASE("an empty commit") {
-    written = rig.store().release_pages();
+    written = rig.store().disk().release_pages();
   }
   fails_at_meta_page = false;
   REQUIRE_FALSE(written);
@@ -326,14 +326,14 @@ TEST_CASE("each step of a checkpoint is durable before the next one, and a new d
   const std::vector<Entry> entries{command_entry(1, "put", {"t", "k", "1"})};
   REQUIRE(store->apply(entries));
   CHECK(synced.empty());
-  REQUIRE(store->checkpoint());
+  REQUIRE(store->disk().checkpoint());
   CHECK(synced == steps);
 }
 
 TEST_CASE("if a checkpoint cannot be made durable, the previous one stays in force") {
   Rig rig(test_commands(), [](StoreOptions& options) { options.sync = true; });
   REQUIRE(rig.command("put", {"t", "k", "1"}));
-  REQUIRE(rig.store().checkpoint());
+  REQUIRE(rig.store().disk().checkpoint());
   REQUIRE(rig.command("put", {"t", "k", "2"}));
   int code = EIO;
   SUBCASE("the disk reports an error") {}
@@ -344,13 +344,13 @@ TEST_CASE("if a checkpoint cannot be made durable, the previous one stays in for
     write_out_plan = {0, std::exchange(code, 0), 1};
   }
   if (code != 0) file_sync_plan = {0, code, 1};
-  auto pending = rig.store().begin_checkpoint().value();
-  CHECK(rig.store().checkpoint().error() == Errc::io_error);
+  auto pending = rig.store().disk().begin_checkpoint().value();
+  CHECK(rig.store().disk().checkpoint().error() == Errc::io_error);
   // The system now treats these pages as clean. So another sync would succeed, although pages are lost.
-  CHECK(rig.store().checkpoint().error() == Errc::io_error);
-  CHECK(rig.store().finish_checkpoint(*pending, [] { return true; }).error() == Errc::io_error);
+  CHECK(rig.store().disk().checkpoint().error() == Errc::io_error);
+  CHECK(rig.store().disk().finish_checkpoint(*pending, [] { return true; }).error() == Errc::io_error);
   pending.reset();
-  CHECK(rig.store().last_checkpoint().index == Index{1});
+  CHECK(rig.store().disk().last_checkpoint().index == Index{1});
   rig.crash();
   rig.open();
   CHECK(rig.table("t")->get("k") == "1");
@@ -362,8 +362,8 @@ TEST_CASE("a copy and its name are durable before the checkpoint refers to it, u
   rig.reopen();
   const auto copy = [&] {
     REQUIRE(rig.command("put", {"t", "k", "v"}));
-    const auto begun = rig.store().begin_checkpoint().value();
-    return rig.store().finish_checkpoint(
+    const auto begun = rig.store().disk().begin_checkpoint().value();
+    return rig.store().disk().finish_checkpoint(
         *begun, [] { return true; }, flotilla::state::CheckpointKind::copy);
   };
   synced.clear();
@@ -382,9 +382,9 @@ TEST_CASE("a copy and its name are durable before the checkpoint refers to it, u
     open_directory_plan = {0, EMFILE, 2};
     CHECK_FALSE(copy());
     for (int i = 0; i < 1000; ++i) REQUIRE(rig.command("put", {"t", "k", "v"}));
-    CHECK(rig.store().file_bytes() < 1u << 20);
+    CHECK(rig.store().disk().file_bytes() < 1u << 20);
   }
-  CHECK(rig.store().last_checkpoint().index == Index{1});
+  CHECK(rig.store().disk().last_checkpoint().index == Index{1});
 }
 
 TEST_CASE("each step of installing a snapshot is durable before the next one (F6)") {
@@ -393,7 +393,7 @@ TEST_CASE("each step of installing a snapshot is durable before the next one (F6
   configuration.members.push_back({NodeId{7}, "here", true});
   REQUIRE(source.apply({entry_of(EntryType::configuration, 1, flotilla::raft::encode(configuration))}));
   TempDir dir;
-  const auto copy = source.store().copy(dir.path() / "copy").value();
+  const auto copy = source.store().disk().copy(dir.path() / "copy").value();
   const std::filesystem::path data = dir.path() / "data";
   std::filesystem::create_directory(data);
   using Steps = std::vector<std::string>;
@@ -434,7 +434,7 @@ TEST_CASE("a start makes the checkpoint of a killed process durable before it re
 TEST_CASE("if a commit fails, its tables are not published, and no reader waits for them") {
   Rig rig;
   REQUIRE(rig.command("put", {"t", "k", "1"}));
-  REQUIRE(rig.store().checkpoint());
+  REQUIRE(rig.store().disk().checkpoint());
   commit_plan = {0, ENOSPC, 1};
   CHECK(rig.command("put", {"new", "k", "2"}).error() == Errc::disk_full);
   commit_plan = {};
@@ -514,9 +514,9 @@ TEST_CASE("after full transactions, each write asks for room, until one commits"
 TEST_CASE("a flush that fills its transaction runs again") {
   Rig rig(test_commands(), [](StoreOptions& options) { options.buffer.bytes = 1 << 20; });
   for (int calls = 0; calls < 2; ++calls) REQUIRE(rig.command("count", {"t", "n"}));
-  REQUIRE(rig.store().buffer_usage().bytes > 0);
+  REQUIRE(rig.store().disk().buffer_usage().bytes > 0);
   put_plan = {0, MDB_TXN_FULL, 1};
-  CHECK(rig.store().checkpoint());
+  CHECK(rig.store().disk().checkpoint());
   put_plan = {};
   rig.reopen();
   CHECK(rig.table("t")->get("n") == "2");
@@ -534,7 +534,7 @@ TEST_CASE("a command that LMDB refuses at every attempt stops this member until 
   const auto id = flotilla::state::id_of(command_entry(2, "count", {"t", "n"}));
   CHECK(stopped.error().message().find("flotilla skip " + to_text(id)) != std::string::npos);
   rig.reopen();
-  rig.store().safeguards().skipped.insert(id);
+  rig.store().machine().safeguards().skipped.insert(id);
   CHECK(rig.command("count", {"t", "n"}) == "1");
   CHECK_FALSE(rig.command("count", {"t", "n"}));
   CHECK(rig.command("count", {"t", "n"}) == "2");
@@ -548,7 +548,7 @@ TEST_CASE("a flush gives LMDB only a part of its large values at a time") {
   REQUIRE(rig.command("count", {"t", "n"}));
   const std::string value(1 << 20, 'v');
   for (int key = 0; key < 36; ++key) REQUIRE(rig.command("put", {"t", std::to_string(key), value}));
-  REQUIRE(rig.store().buffer_usage().bytes > 36 * value.size());
+  REQUIRE(rig.store().disk().buffer_usage().bytes > 36 * value.size());
   int in_memory = -1;
   before_commit = [&](MDB_txn* txn) {
     MDB_dbi table = 0;
@@ -563,7 +563,7 @@ TEST_CASE("a flush gives LMDB only a part of its large values at a time") {
       if ((flotilla::get_fixed<std::uint16_t>(page + 10) & flotilla::state::page_dirty) != 0) ++in_memory;
     }
   };
-  REQUIRE(rig.store().checkpoint());
+  REQUIRE(rig.store().disk().checkpoint());
   CHECK(in_memory == 36 % 8);
 }
 
@@ -621,10 +621,10 @@ TEST_CASE("a data file that lost pages gives no compacted copy, snapshot, backup
   REQUIRE(rig.command("put", {"t", "k", "v"}));
   const TempDir dir;
   page_sync_plan = {0, EIO, 1};  // the system reports it only once
-  CHECK_FALSE(rig.store().compact_to(dir.path() / "compacted", 0));
-  CHECK_FALSE(rig.store().copy(dir.path() / "snapshot"));
-  CHECK_FALSE(rig.store().backup(dir.path() / "backup", {1, 1}, 0));
-  CHECK_FALSE(rig.store().checkpoint());
+  CHECK_FALSE(rig.store().disk().compact_to(dir.path() / "compacted", 0));
+  CHECK_FALSE(rig.store().disk().copy(dir.path() / "snapshot"));
+  CHECK_FALSE(rig.store().disk().backup(dir.path() / "backup", {1, 1}, 0));
+  CHECK_FALSE(rig.store().disk().checkpoint());
   page_sync_plan = {};
 }
 
@@ -632,11 +632,11 @@ TEST_CASE("a copy does not call a failed file system full") {
   Rig rig;
   const TempDir dir;
   map_page_plan = {0, ENOMEM, 1};
-  CHECK(rig.store().compact_to(dir.path() / "first", 0).error() == Errc::disk_full);
-  CHECK(rig.store().known_loss());
+  CHECK(rig.store().disk().compact_to(dir.path() / "first", 0).error() == Errc::disk_full);
+  CHECK(rig.store().disk().known_loss());
   map_page_plan = {0, EIO, 1};
-  CHECK(rig.store().compact_to(dir.path() / "second", 0).error() == Errc::io_error);
-  CHECK_FALSE(rig.store().known_loss());
+  CHECK(rig.store().disk().compact_to(dir.path() / "second", 0).error() == Errc::io_error);
+  CHECK_FALSE(rig.store().disk().known_loss());
 }
 
 TEST_CASE("asking for a known loss does not wait for a slow sync") {
@@ -644,10 +644,10 @@ TEST_CASE("asking for a known loss does not wait for a slow sync") {
   const TempDir dir;
   std::future<bool> asked;
   during_page_sync = [&] {
-    asked = std::async(std::launch::async, [&] { return rig.store().known_loss().has_value(); });
+    asked = std::async(std::launch::async, [&] { return rig.store().disk().known_loss().has_value(); });
     CHECK(asked.wait_for(std::chrono::seconds(10)) == std::future_status::ready);
   };
-  REQUIRE(rig.store().compact_to(dir.path() / "compacted", 0));
+  REQUIRE(rig.store().disk().compact_to(dir.path() / "compacted", 0));
   CHECK(asked.get());
 }
 
@@ -676,7 +676,7 @@ TEST_CASE("a flush that fails loses nothing, and can be repeated") {
     Rig rig(test_commands(), [](StoreOptions& options) { options.buffer.bytes = 1 << 20; });
     for (const char* const key : {"a", "b", "c"}) REQUIRE(rig.command("put", {"t", key, "1"}));
     *plan = {plan == &put_plan ? 2 : 0, ENOSPC, 1};
-    CHECK(rig.store().checkpoint().error() == Errc::disk_full);
+    CHECK(rig.store().disk().checkpoint().error() == Errc::disk_full);
     *plan = {0, ENOSPC, 1};
     CHECK(rig.command("put", {"new", "k", "1"}).error() == Errc::disk_full);
     CHECK(rig.table("t")->size() == 3);
@@ -684,7 +684,7 @@ TEST_CASE("a flush that fails loses nothing, and can be repeated") {
     REQUIRE(rig.command("put", {"new", "k", "1"}));
     rig.reopen();
     CHECK(rig.table("t")->size() == 3);
-    CHECK_FALSE(rig.store().damage());
+    CHECK_FALSE(rig.store().disk().damage());
   }
 }
 

@@ -1,22 +1,16 @@
 state_tests = executable('test_state', 'values/payload_test.cpp', 'rows/requests_test.cpp', 'rows/request_index_test.cpp', 'earlier/rules_test.cpp', 'txn/txn_test.cpp', 'rows/sessions_test.cpp', 'store_test.cpp', 'apply/batch_test.cpp', 'apply/digest_test.cpp',
   'checkpoints/checkpoint_test.cpp', 'txn/ended_test.cpp', 'txn/environment_test.cpp', 'apply/observed_commands_test.cpp', 'copies/snapshot_test.cpp', 'checkpoints/crash_test.cpp',
-  'rows/timers_test.cpp', 'lmdb/tree_search_test.cpp', 'checkpoints/install_test.cpp', 'store_format_test.cpp',
-  dependencies: [state_dep, files_testing_dep, test_dep])
+  'rows/timers_test.cpp', 'checkpoints/install_test.cpp', 'store_format_test.cpp',
+  dependencies: [schema_dep, files_testing_dep, test_dep])
 test('state', beside, args: [state_tests, sanitized ? '1' : '3'],
   suite: ['unit', 'threads', 'main', 'asan'], timeout: 120)
 # Apart from the others, because it tolerates one leak of LMDB's.
-test('views', executable('test_views', 'txn/read_ahead_test.cpp', 'txn/views_test.cpp', 'lmdb/writes_test.cpp', dependencies: [state_dep, test_dep]), suite: ['unit', 'asan'], timeout: 120)
-test('shapes', executable('test_shapes', 'lmdb/lopsided_test.cpp', 'lmdb/model_test.cpp',
-  'lmdb/table_cursor_test.cpp', 'runs/runs_test.cpp',
-  dependencies: [state_dep, test_dep]), suite: ['unit', 'main'], timeout: 120)
-test('buffer', executable('test_buffer', 'buffer/gaps_test.cpp', 'buffer/policy_test.cpp', 'buffer/twin_test.cpp', 'buffer/write_buffer_test.cpp',
-  'lmdb/cold_pages_test.cpp', link_args: '-Wl,--wrap=madvise',
-  dependencies: [state_dep, files_testing_dep, test_dep]), suite: ['unit', 'threads', 'asan'], timeout: 120)
-test('content', executable('test_content', 'copies/content_test.cpp', dependencies: [state_dep, test_dep]), suite: ['unit', 'main'])
-test('state_typed', executable('test_state_typed', 'values/shape_test.cpp', 'txn/typed_test.cpp', dependencies: [state_dep, msgpack_dep, test_dep]),
+test('views', executable('test_views', 'txn/read_ahead_test.cpp', 'txn/views_test.cpp', '../engine/lmdb/writes_test.cpp', dependencies: [schema_dep, test_dep]), suite: ['unit', 'asan'], timeout: 120)
+test('content', executable('test_content', 'copies/content_test.cpp', dependencies: [schema_dep, test_dep]), suite: ['unit', 'main'])
+test('state_typed', executable('test_state_typed', 'values/shape_test.cpp', 'txn/typed_test.cpp', dependencies: [schema_dep, msgpack_dep, test_dep]),
   suite: 'unit')
 # Calls of LMDB that fail on command.
 test('state_fault', executable('test_state_fault', 'fault_test.cpp',
     link_args: ['-Wl,--wrap=mdb_put', '-Wl,--wrap=mdb_cursor_put', '-Wl,--wrap=mdb_get', '-Wl,--wrap=mdb_cursor_open', '-Wl,--wrap=mdb_txn_commit', '-Wl,--wrap=mdb_txn_begin', '-Wl,--wrap=fsync', '-Wl,--wrap=open64', '-Wl,--wrap=fdatasync', '-Wl,--wrap=sync_file_range', '-Wl,--wrap=msync', '-Wl,--wrap=mmap64'],
-    dependencies: [state_dep, test_dep]),
+    dependencies: [schema_dep, test_dep]),
   suite: 'unit')

@@ -4,9 +4,9 @@
 #include <array>
 #include <fstream>
 
+#include "engine/lmdb/catalog.hpp"
+#include "engine/lmdb/page.hpp"
 #include "state/copies/content.hpp"
-#include "state/lmdb/catalog.hpp"
-#include "state/lmdb/page.hpp"
 #include "state/rows/rows.hpp"
 #include "state/support.hpp"
 
@@ -63,9 +63,9 @@ inline std::function<void(StoreOptions&)> with_pages(std::size_t page_bytes) {
 
 /// Opens the store again, which checks every page, row and checksum.
 inline void check_sound(Rig& rig) {
-  REQUIRE(rig.store().checkpoint());
+  REQUIRE(rig.store().disk().checkpoint());
   rig.reopen();
-  CHECK_FALSE(rig.store().damage());
+  CHECK_FALSE(rig.store().disk().damage());
 }
 
 }  // namespace state_test

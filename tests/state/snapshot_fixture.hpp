@@ -38,7 +38,7 @@ class Source : public Rig {
     }
   }
   SnapshotCopy copy() {
-    auto made = store().copy(place_.path() / "copy");
+    auto made = store().disk().copy(place_.path() / "copy");
     REQUIRE(made);
     CHECK(std::filesystem::is_empty(place_.path()));  // the file has no name any more
     return std::move(*made);
@@ -57,7 +57,7 @@ class Target {
   }
   void open() { store_ = Store::open(options_in(directory_.path()), test_commands()).value(); }
   void reopen() {
-    if (store_) static_cast<void>(store_->checkpoint());
+    if (store_) static_cast<void>(store_->disk().checkpoint());
     crash();
   }
   void crash() {

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/assert.hpp"
+#include "schema/program.hpp"
 #include "state/support.hpp"
 
 using namespace state_test;
@@ -258,7 +259,7 @@ TEST_CASE("an entry runs the version of its command, and the database knows sinc
     return entry;
   };
   const auto in_use = [&rig] {
-    const auto versions = rig.store().nodes()->versions;
+    const auto versions = rig.store().machine().nodes()->versions;
     return versions == nullptr ? flotilla::state::VersionInUse() : versions->at("versioned");
   };
   REQUIRE(rig.apply({put(1, 0)}));
@@ -273,10 +274,13 @@ TEST_CASE("an entry runs the version of its command, and the database knows sinc
   CHECK_FALSE(rig.apply({put(6, 2), entry_of(EntryType::command, 7, "short")}));
   rig.reopen();
   CHECK(in_use() == flotilla::state::VersionInUse{1, Index{4}});
-  CHECK(rig.store().old_versions(Index{9}) == std::vector{flotilla::OldVersion{"versioned", 1, true}});
+  CHECK(flotilla::state::Program(rig.store(), {}).old_versions(Index{9}) ==
+        std::vector{flotilla::OldVersion{"versioned", 1, true}});
   REQUIRE(rig.apply({put(6, 2)}));
-  CHECK(rig.store().old_versions(Index{5}) == std::vector{flotilla::OldVersion{"versioned", 1, true}});
-  CHECK(rig.store().old_versions(Index{6}) == std::vector{flotilla::OldVersion{"versioned", 1, false}});
+  CHECK(flotilla::state::Program(rig.store(), {}).old_versions(Index{5}) ==
+        std::vector{flotilla::OldVersion{"versioned", 1, true}});
+  CHECK(flotilla::state::Program(rig.store(), {}).old_versions(Index{6}) ==
+        std::vector{flotilla::OldVersion{"versioned", 1, false}});
 }
 
 TEST_CASE("a command that asks for an impossible amount of memory fails, and later commands are applied (I11)") {
@@ -417,7 +421,7 @@ TEST_CASE("a full map has room again after a checkpoint has released pages") {
   for (int i = 0; i < 4; ++i) REQUIRE(rig.command("fill", {"k"}));
   const std::vector<Entry> fifth{command_entry(5, "fill", {"k"})};
   CHECK(rig.apply(fifth).error() == Errc::map_full);
-  REQUIRE(rig.store().checkpoint());
+  REQUIRE(rig.store().disk().checkpoint());
   CHECK(rig.apply(fifth));
 }
 

@@ -150,7 +150,7 @@ class Rig {
   void open() { store_ = Store::open(options_, commands_).value(); }
   /// Closes the store with a checkpoint. A store that stopped with a fault takes none, so it returns to its last one.
   void close() {
-    static_cast<void>(store_->checkpoint());
+    static_cast<void>(store_->disk().checkpoint());
     store_.reset();
   }
   /// Closes the store without a checkpoint, as a crash does. Entries after the last checkpoint must be applied again.

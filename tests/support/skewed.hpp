@@ -1,4 +1,4 @@
-// Pairs for the workloads of the simulators, with the sizes that LMDB alone cannot always split (state/lmdb/splits.hpp).
+// Pairs for the workloads of the simulators, with the sizes that LMDB alone cannot always split (engine/lmdb/splits.hpp).
 #pragma once
 
 #include <string>

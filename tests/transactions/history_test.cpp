@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "base/command_label.hpp"
+#include "commands/command_label.hpp"
 #include "model/support.hpp"
 #include "transactions/hotel.hpp"
 

@@ -15,6 +15,8 @@
 #include <vector>
 
 #include "flotilla/command.hpp"
+#include "flotilla/detail/closure.hpp"
+#include "flotilla/detail/type_info.hpp"
 #include "flotilla/model/needs.hpp"
 #include "flotilla/types.hpp"
 
@@ -78,6 +80,24 @@ struct FieldAt {
   bool is_of_key = false;
 };
 
+/// Receives the keys of one row in the indexes and rules of its table. Each index and rule is offered in the order of its
+/// declaration, and adds its keys if it is wanted.
+class KeySink {
+ public:
+  virtual bool wants_index(std::string_view name) = 0;
+  virtual bool wants_rule(std::string_view name) = 0;
+  virtual void add(Bytes&& key) = 0;
+
+ protected:
+  ~KeySink() = default;
+};
+
+/// The keys of one row, by the positions of its table's indexes and rules.
+struct RowKeys {
+  std::vector<std::vector<Bytes>> of_indexes;
+  std::vector<std::vector<Bytes>> of_rules;
+};
+
 struct IndexDeclaration {
   std::string name;
   std::string key_type;
@@ -114,6 +134,8 @@ struct RuleDeclaration {
   std::vector<FieldAt> fields = {};
   std::vector<FieldAt> sums = {};
   std::vector<std::string> sum_meanings = {};
+
+  void set_target(std::string_view table, const TypeInfo& key, bool does_cascade, Bytes (*as_prefix)(std::string_view));
 };
 
 /// The origin of a table: the old table that model::was() names, whose rows a migration moves to the new one.
@@ -128,7 +150,37 @@ struct OriginDeclaration {
   std::function<std::optional<Bytes>(std::string_view key)> old_key = {};
 };
 
+/// An index as a template describes it.
+struct TypedIndex {
+  std::string_view name;
+  const TypeInfo* key;
+  bool is_unique;
+  bool has_one_per_row;
+  bool is_dropped;
+  bool is_log_structured;
+  bool is_only_named;  ///< to be dropped
+};
+
+/// Its functions are not inline, because a program would have to compile them in every source that uses a table.
 struct TableDeclaration {
+  using AddKeys = std::function<void(std::string_view key, std::string_view row, KeySink& keys)>;
+
+  explicit TableDeclaration(std::string_view table = {}, bool is_to_drop = false);
+  TableDeclaration(std::string_view table, const TypeInfo& key);
+  TableDeclaration(const TableDeclaration& other);
+  TableDeclaration(TableDeclaration&& other) noexcept;
+  TableDeclaration& operator=(const TableDeclaration& other);
+  TableDeclaration& operator=(TableDeclaration&& other) noexcept;
+  ~TableDeclaration();
+
+  FormatDeclaration& add_format(std::string_view layout, const TypeInfo& row, Bytes (*canonical)(std::string_view row));
+  /// Must precede the first index or rule. `add_keys` gets the object of `table`, and a stored pair.
+  void compute_keys_with(void (*add_keys)(const void* table, std::string_view key, std::string_view row, KeySink& keys),
+                         Closure table);
+  void add_index(const TypedIndex& index, std::initializer_list<FieldAt> fields);
+  RuleDeclaration& add_rule(std::string_view rule, RuleKind kind, bool is_to_drop);
+  void add_to(Commands& commands) &&;
+
   std::string name;
   std::string key_type;
   std::vector<FormatDeclaration> formats;  ///< the oldest first; empty if the table is only named to be dropped
@@ -139,14 +191,15 @@ struct TableDeclaration {
   /// A table with `was` is also registered under its old name. In that second declaration, this field has the new name.
   std::string moves_to = {};
   std::vector<RuleDeclaration> rules = {};
-  /// Decodes a stored pair once, and appends its keys to one list for each index, and then one for each rule.
-  std::function<void(std::string_view key, std::string_view row, std::vector<Bytes>* lists)> add_all_keys = {};
+  /// Decodes a stored pair once, and appends its keys to all lists, which must exist.
+  std::function<void(std::string_view key, std::string_view row, RowKeys& keys)> add_all_keys = {};
   /// Only from a table file, whose parts are data and not code: what each index, rule and edit computes, such as the positions of
   /// its fields. The key is the name of a layout in which the text holds, and the name of the part.
   std::map<std::pair<std::string, std::string>, std::string> definitions = {};
   bool is_from_file = false;  ///< errors then advise edits of that file
 
-  void add_to(Commands& commands) &&;
+ private:
+  AddKeys add_keys_;
 };
 
 struct SequenceDeclaration {

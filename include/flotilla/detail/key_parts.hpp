@@ -106,9 +106,9 @@ Bytes key_prefix(const Parts&... parts) {
     static_assert(sizeof...(Parts) == 1, "prefix() takes one string if the key is a string");
     return Bytes(parts...);
   } else if constexpr (IsTuple<K>) {
-    return write_parts(std::type_identity<decltype(std::tuple_cat(std::declval<K>()))>(), parts...);
+    return detail::write_parts(std::type_identity<ElementTypes<K>>(), parts...);
   } else if constexpr (IsStructure<K>) {
-    return write_parts(std::type_identity<FieldTypes<K>>(), parts...);
+    return detail::write_parts(std::type_identity<FieldTypes<K>>(), parts...);
   } else {
     static_assert(sizeof(K) == 0, "prefix() needs a key that is a string or has several parts: use get() or range()");
     return {};
@@ -119,7 +119,7 @@ Bytes key_prefix(const Parts&... parts) {
 template <class K>
 constexpr auto parts_of_key() {
   if constexpr (!IsConverted<K> && IsTuple<K>) {
-    return std::type_identity<decltype(std::tuple_cat(std::declval<K>()))>();
+    return std::type_identity<ElementTypes<K>>();
   } else if constexpr (!IsConverted<K> && IsStructure<K>) {
     return std::type_identity<FieldTypes<K>>();
   } else {

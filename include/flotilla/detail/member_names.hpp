@@ -11,6 +11,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "flotilla/detail/pack.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/fields.hpp"
 #include "flotilla/keys.hpp"
@@ -42,18 +43,30 @@ struct TieFields {
   }
 };
 
+struct FieldAddresses {
+  template <class... T>
+  constexpr auto operator()(T&... fields) const {
+    return Pack<FieldAddress<T>...>{{{__builtin_addressof(fields)}}...};
+  }
+};
+
 template <class T, std::size_t I>
 constexpr auto field_at() {
-  return FieldAddress<std::tuple_element_t<I, FieldTypes<T>>>{
-      &std::get<I>(with_fields(unconstructed<T>.object, TieFields()))};
+  return value_at<I>(with_fields(unconstructed<T>.object, FieldAddresses()));
+}
+
+/// Returns the last name before the last closing brace. The compiler evaluates loops far faster than the functions of a string_view.
+constexpr std::string_view last_name_in(const char* text, std::size_t end) {
+  while (text[end] != '}') --end;
+  while (text[end - 1] == ')') --end;
+  std::size_t begin = end;
+  while (text[begin - 1] != '.' && text[begin - 1] != ':') --begin;
+  return {text + begin, end - begin};
 }
 
 template <class T, auto TheField>
 constexpr std::string_view name_in_signature() {
-  std::string_view text = __PRETTY_FUNCTION__;
-  text = text.substr(0, text.rfind('}'));
-  while (text.ends_with(')')) text.remove_suffix(1);
-  return text.substr(text.find_last_of(".:") + 1);
+  return last_name_in(__PRETTY_FUNCTION__, sizeof __PRETTY_FUNCTION__ - 1);
 }
 
 template <class T, std::size_t I>

@@ -10,7 +10,7 @@
 
 namespace flotilla::detail {
 
-struct MergeState;  // src/state/tables/merged.cpp
+struct MergeState;  // src/schema/tables/merged.cpp
 void release(MergeState* state) noexcept;
 
 /// Merges the pairs of several groups in sorted order. A group is the part of an index whose keys have one prefix. The merged pairs

@@ -16,10 +16,12 @@
 
 namespace flotilla::state {
 struct KnownTable;   // src/state/values/stored_schema.hpp
-class RuleEnforcer;  // src/state/tables/rule_writes.hpp
+class RuleEnforcer;  // src/schema/tables/rule_writes.hpp
 }  // namespace flotilla::state
 
 namespace flotilla::detail {
+
+std::uint64_t hash_of_types(TypeList types);
 
 /// Refers to the declaration through which a table is opened, without its C++ type.
 struct Opener {
@@ -109,6 +111,24 @@ class OpenTable {
   bool has_indexes_ = false;
   bool is_origin_ = false;
   bool has_rules_ = false;
+};
+
+/// Collects the keys that the row at `key` has in the indexes and rules that are in force for it.
+class KeysInForce final : public KeySink {
+ public:
+  KeysInForce(const OpenTable& table, std::string_view key, IndexKeys& keys, std::size_t parts);
+
+  bool wants_index(std::string_view name) override;
+  bool wants_rule(std::string_view name) override;
+  void add(Bytes&& key) override;
+
+ private:
+  bool collects_for(std::optional<std::size_t> position);
+
+  const OpenTable& table_;
+  std::string_view key_;
+  IndexKeys& keys_;
+  std::size_t position_ = 0;
 };
 
 /// Maps a key that is one text to its bytes in a recorded table. LMDB allows no empty key, so the empty text is stored as the

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "flotilla/detail/declaration.hpp"
-#include "flotilla/detail/type_text.hpp"
+#include "flotilla/detail/type_info.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/model/stored.hpp"
 #include "flotilla/typed.hpp"
@@ -36,10 +36,11 @@ class RowFormats {
   static constexpr std::size_t newest = sizeof...(Layouts);
 
   /// `finished` names the finished layout that produced format 0. It is empty if there is none.
-  constexpr RowFormats(std::string_view finished, const Layouts&... layouts)
-      : layouts_(layouts...),
-        names_{finished, layouts.name...},
-        tags_{tag_of_layout(finished), tag_of_layout(layouts.name)...} {}
+  template <std::size_t... I>
+  constexpr RowFormats(std::string_view finished, const std::tuple<Layouts...>& layouts, std::index_sequence<I...>)
+      : layouts_(layouts),
+        names_{finished, std::get<I>(layouts).name...},
+        tags_{tag_of_layout(finished), tag_of_layout(std::get<I>(layouts).name)...} {}
 
   constexpr const auto& names() const { return names_; }
   std::size_t format_of(std::uint32_t tag) const {
@@ -71,31 +72,30 @@ class RowFormats {
   }
 
   template <std::size_t I = 0>
-  void describe(std::vector<FormatDeclaration>& formats) const {
-    formats.push_back({std::string(names_[I]), IsText<Type<I>> ? "bytes" : type_text<Type<I>>(), {}});
-    formats.back().row_meaning = IsText<Type<I>> ? "bytes" : meaning_text<Type<I>>();
-    formats.back().canonical = [](std::string_view row) {
+  void describe(TableDeclaration& table) const {
+    const auto canonical = [](std::string_view row) -> Bytes {
       if constexpr (IsText<Type<I>>) {
         return Bytes(row);
       } else {
         return encode_value(decode_as<I>(row));
       }
     };
+    [[maybe_unused]] FormatDeclaration& format = table.add_format(names_[I], type_info<Type<I>>(), canonical);
     if constexpr (I > 0) {
-      formats.back().revert = [layout = std::get<I - 1>(layouts_)](std::string_view row) {
+      format.revert = [layout = std::get<I - 1>(layouts_)](std::string_view row) {
         return encode_value(Type<I - 1>(layout.down(decode_as<I>(row))));
       };
-      formats.back().convert = [self = *this](std::string_view row) {
+      format.convert = [self = *this](std::string_view row) {
         return encode_value(self.template up<I - 1>(decode_as<I - 1>(row)));
       };
-      formats.back().loses = [layout = std::get<I - 1>(layouts_)](std::string_view row) {
+      format.loses = [layout = std::get<I - 1>(layouts_)](std::string_view row) {
         const Type<I - 1> old = decode_as<I - 1>(row);
         return encode_value(Type<I - 1>(layout.down(layout.up(old)))) != encode_value(old);
       };
-      formats.back().is_lossy = std::get<I - 1>(layouts_).is_lossy;
-      formats.back().is_edit = HasFieldTuple<Type<I - 1>>;
+      format.is_lossy = std::get<I - 1>(layouts_).is_lossy;
+      format.is_edit = HasFieldTuple<Type<I - 1>>;
     }
-    if constexpr (I < newest) describe<I + 1>(formats);
+    if constexpr (I < newest) describe<I + 1>(table);
   }
 
  private:

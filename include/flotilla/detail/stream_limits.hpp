@@ -58,4 +58,12 @@ void on_expulsion(const Stream& stream, std::function<void()> handler);
 /// Moves the stream to the port's default service, which reads `consumed` first. Returns false, and does nothing, if there is none.
 bool pass_to_default_service(StreamMux& port, Stream& stream, std::string_view consumed);
 
+enum class PeerState : std::uint8_t {
+  present,
+  silent,  ///< it has closed the connection, or only its own direction. Only a write shows which
+  gone
+};
+/// Takes no bytes from the stream. Thread: any.
+PeerState state_of_peer(const Stream& stream);
+
 }  // namespace flotilla::detail

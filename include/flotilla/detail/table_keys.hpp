@@ -12,7 +12,7 @@
 
 #include "flotilla/detail/key_parts.hpp"
 #include "flotilla/detail/open_table.hpp"
-#include "flotilla/detail/type_text.hpp"
+#include "flotilla/detail/type_info.hpp"
 #include "flotilla/model/origin.hpp"
 
 namespace flotilla::detail {
@@ -52,7 +52,7 @@ K read_stored_key(std::string_view table, std::string_view bytes, bool is_record
     throw std::runtime_error("its key is not of the declared type");
   return key;
 } catch (...) {
-  throw_unreadable(table, type_text<K>(), bytes);
+  throw_unreadable(table, type_text(type_info<K>()), bytes);
 }
 
 template <class K, class Origin>

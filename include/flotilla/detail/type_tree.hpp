@@ -41,7 +41,7 @@ struct TypeTree {
   bool has_fields() const { return kind == "struct" || kind == "named" || kind == "tuple"; }
   /// Whether a key of this type is only a text, which may be empty.
   bool is_one_text() const { return kind == "text" || (has_fields() && parts.size() == 1 && parts[0].is_one_text()); }
-  /// The same type as flotilla/shape.hpp describes it.
+  /// The same type as flotilla/detail/type_info.hpp describes it.
   std::string shape() const;
   /// Returns a key of a recorded table as the value of the same type; nullopt if it is not of this type.
   std::optional<Bytes> value_of_key(std::string_view key) const;

@@ -33,54 +33,76 @@ inline constexpr std::string_view dry_run_argument = "dry run";
 /// Runs the command that removes a row. `args` begin with its key, and `remove` says whether it existed.
 Result<Bytes> run_removal(WriteTxn& txn, const Args& args, const std::function<bool()>& remove);
 
-/// `put(WriteTxn&, const Key&, std::string_view row)` stores a row. `remove(WriteTxn&, const Key&)` says whether there was one.
-template <class Key, class Put, class Remove>
-void add_row_commands(Commands& commands, std::string_view table, Put put, Remove remove) {
-  commands.add(put_row_command(table), 1, [put](WriteTxn& txn, const Args& args) -> Result<Bytes> {
-    auto key = Key();
-    if (args.size() != 2 || !decode_value(args[0], key)) return fail(Errc::invalid_argument, "use `flotilla put`");
-    put(txn, key, args[1]);
-    return Bytes();
-  });
-  commands.add_removing(remove_row_command(table), 1, [remove](WriteTxn& txn, const Args& args) -> Result<Bytes> {
-    auto key = Key();
-    if (args.empty() || !decode_value(args[0], key)) return fail(Errc::invalid_argument, "use `flotilla del`");
-    return run_removal(txn, args, [&]() -> bool { return remove(txn, key); });
-  });
+/// The commands that correct one table. Their functions get the object of a Closure, and an encoded key.
+struct RowCommands {
+  bool (*is_key)(std::string_view key);
+  void (*put)(const void* table, WriteTxn& txn, std::string_view key, std::string_view row);
+  bool (*remove)(const void* table, WriteTxn& txn, std::string_view key);  ///< says whether there was a row
+
+  void add_to(Commands& commands, std::string_view name, Closure table) const;
+};
+
+template <class Key>
+bool decodes_as(std::string_view bytes) {
+  auto key = Key();
+  return decode_value(bytes, key);
+}
+
+/// Requires: decodes_as<Key>(bytes).
+template <class Key>
+Key decoded_as(std::string_view bytes) {
+  auto key = Key();
+  static_cast<void>(decode_value(bytes, key));
+  return key;
 }
 
 /// Until its rows have moved, a table with model::was() has its old name and keys in tools, in errors and in the log.
 template <class Declared>
-void add_origin_corrections(Commands& commands, const Declared& table) {
+struct OriginCorrections {
   using Old = typename Declared::Keys::Old;
-  const auto put = [table](WriteTxn& txn, const Old& old, std::string_view row) {
-    table(txn).put(table.keys().read_old(encode_key(old), false), table.formats().read(row));
-  };
-  const auto remove = [table](WriteTxn& txn, const Old& old) {
+
+  static void put(const void* declared, WriteTxn& txn, std::string_view old, std::string_view row) {
+    const Declared& table = *static_cast<const Declared*>(declared);
+    table(txn).put(table.keys().read_old(encode_key(decoded_as<Old>(old)), false), table.formats().read(row));
+  }
+  static bool remove(const void* declared, WriteTxn& txn, std::string_view encoded) {
+    const Declared& table = *static_cast<const Declared*>(declared);
+    const Bytes old = encode_key(decoded_as<Old>(encoded));
     auto key = typename Declared::Key();
     try {
-      key = table.keys().read_old(encode_key(old), false);
+      key = table.keys().read_old(old, false);
     } catch (...) {         // a key that cannot be converted stops the migration, so its row must be removable
       text_of_exception();  // rethrows what is a problem of this member
       const OpenTable open(txn.table(table.name()), table.opener());
       if (!open.is_origin()) return false;
-      const Bytes bytes = stored_key<Old>(encode_key(old), open.is_recorded());
+      const Bytes bytes = stored_key<Old>(old, open.is_recorded());
       return open.write(bytes, std::nullopt, open.has_indexes() ? open.search_keys(bytes) : IndexKeys(), {});
     }
     return table(txn).remove(key);
-  };
-  add_row_commands<Old>(commands, table.keys().origin.name, put, remove);
-}
+  }
+  static constexpr RowCommands all{&decodes_as<Old>, &put, &remove};
+};
+
+template <class Declared>
+struct Corrections {
+  using Key = typename Declared::Key;
+
+  /// Rows arrive with the tag of their layout, so a newer program still reads those in the log.
+  static void put(const void* declared, WriteTxn& txn, std::string_view key, std::string_view row) {
+    const Declared& table = *static_cast<const Declared*>(declared);
+    table(txn).put(decoded_as<Key>(key), table.formats().read(row));
+  }
+  static bool remove(const void* declared, WriteTxn& txn, std::string_view key) {
+    return (*static_cast<const Declared*>(declared))(txn).remove(decoded_as<Key>(key));
+  }
+  static constexpr RowCommands all{&decodes_as<Key>, &put, &remove};
+};
 
 template <class Declared>
 void add_corrections(Commands& commands, const Declared& table) {
-  using Key = typename Declared::Key;
-  // Rows arrive with the tag of their layout, so a newer program still reads those in the log.
-  add_row_commands<Key>(
-      commands, table.name(),
-      [table](WriteTxn& txn, const Key& key, std::string_view row) { table(txn).put(key, table.formats().read(row)); },
-      [table](WriteTxn& txn, const Key& key) { return table(txn).remove(key); });
-  if constexpr (Declared::has_origin) add_origin_corrections(commands, table);
+  Corrections<Declared>::all.add_to(commands, table.name(), Closure(new Declared(table)));
+  if constexpr (Declared::has_origin)
+    OriginCorrections<Declared>::all.add_to(commands, table.keys().origin.name, Closure(new Declared(table)));
 }
 
 }  // namespace flotilla::detail

@@ -18,7 +18,7 @@
 #include <string_view>
 
 #include "flotilla/detail/member_names.hpp"
-#include "flotilla/detail/type_text.hpp"
+#include "flotilla/detail/type_info.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/selection.hpp"

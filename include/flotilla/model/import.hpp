@@ -34,7 +34,7 @@ struct RefusedRow {
 /// Stores one row. If the key already exists and `replaces` is not set, it returns false instead.
 using StoreRow = std::function<Result<bool>(std::string_view key, std::string_view row, bool replaces)>;
 Result<Bytes> run_import(WriteTxn& txn, const Args& args, const StoreRow& store);
-/// Returns nullopt unless the call is about staged rows (src/state/tables/staged_import.hpp). `version` is that of the command.
+/// Returns nullopt unless the call is about staged rows (src/schema/tables/staged_import.hpp). `version` is that of the command.
 std::optional<Result<Bytes>> run_staged_import(WriteTxn& txn, const Args& args, std::string_view table,
                                                unsigned version);
 /// Returns the command that raises sequences, and never lowers one.

@@ -64,6 +64,13 @@ constexpr bool has_empty_part(const std::tuple<T...>& parts) {
   return std::apply([&](const auto&... part) { return (is_empty(part) || ...); }, parts);
 }
 
+template <class Key>
+Bytes index_key(const Key& key) {
+  KeyWriter out;
+  write_key(out, key, false);
+  return out.take();
+}
+
 }  // namespace flotilla::detail
 
 namespace flotilla::model {
@@ -108,23 +115,18 @@ struct IndexOf {
     }
   }
   /// Calls `add` with each encoded key of a row.
-  template <class K, class V, class Add>
-  void each_key(const K& key, const V& row, const Add& add) const {
-    const auto add_one = [&](const auto& one) {
-      KeyWriter out;
-      detail::write_key(out, one, false);
-      add(out.take());
-    };
+  template <class K, class V, class Sink>
+  void each_key(const K& key, const V& row, Sink& sink) const {
     const auto& keys = keys_of(key, row);
     using Keys = std::remove_cvref_t<decltype(keys)>;
     if constexpr (sizeof...(F) > 1) {
-      if (!is_sparse || !detail::has_empty_part(keys)) add_one(keys);
+      if (!is_sparse || !detail::has_empty_part(keys)) sink.add(detail::index_key(keys));
     } else if constexpr (!detail::HasManyKeys<Keys>) {
-      add_one(keys);
+      sink.add(detail::index_key(keys));
     } else if constexpr (detail::IsOptional<Keys>) {
-      if (keys) add_one(*keys);
+      if (keys) sink.add(detail::index_key(*keys));
     } else {
-      for (const typename Keys::value_type& one : keys) add_one(one);
+      for (const typename Keys::value_type& one : keys) sink.add(detail::index_key(one));
     }
   }
 };

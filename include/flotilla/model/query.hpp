@@ -66,9 +66,8 @@ class Query<R(P...)> {
     if constexpr (fits) {
       static_assert(!detail::narrows_arguments<F, P...>(),
                     "a parameter of this function cannot hold every number that the Query declares: use the same type");
-      return [run = std::move(run)](const ReadTxn& txn, const Args& args) {
-        return detail::run_typed<R, P...>(run, txn, args);
-      };
+      return detail::function_of(&detail::TypedCall<R, detail::Pack<P...>>::template run<const F, const ReadTxn>,
+                                 detail::Closure(new F(static_cast<F&&>(run))));
     } else {
       return {};  // so that the assertion is the only error
     }

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "flotilla/detail/open_table.hpp"
-#include "flotilla/detail/type_text.hpp"
+#include "flotilla/detail/type_info.hpp"
 #include "flotilla/selection.hpp"
 
 namespace flotilla::detail {

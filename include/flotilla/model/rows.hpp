@@ -236,13 +236,13 @@ class DeclaredRows {
 
   void put(const K& key, const V& row) {
     const Bytes bytes = stored_key(key);
-    static_cast<void>(store(key, bytes, row, present_keys(key, bytes)));
+    store(key, bytes, row, present_keys(key, bytes));
   }
   /// Returns whether the key is new. If the key exists, nothing changes.
   bool insert(const K& key, const V& row) {
     const Bytes bytes = stored_key(key);
     if (open_.rows().contains(bytes)) return false;
-    static_cast<void>(store(key, bytes, row, {}));
+    store(key, bytes, row, {});
     return true;
   }
   /// Stores a new row, and returns its key. The key is above all present keys, and above all that append() has ever returned.
@@ -263,8 +263,7 @@ class DeclaredRows {
     change_row(row, change);
     if (open_.has_rules() && writes != open_.writes()) existing(key, bytes);  // a cascade may have removed it
     if (open_.writes() != writes) before = present_keys(key, bytes);          // `change` may have written this row
-    std::optional<V> stored = store(key, bytes, row, std::move(before));
-    if (stored) return std::move(*stored);
+    store(key, bytes, row, std::move(before), {}, &row);
     return row;
   }
   /// Reads the rows with these keys, which may repeat, and passes copies of them to `change` as a RowCache. Then it stores each
@@ -280,7 +279,7 @@ class DeclaredRows {
     change(cache);
     cache.slots_.store_all([&](const RowSlots::Row& row) {
       const K key = declared_->keys().read(open_, row.key);
-      static_cast<void>(store(key, row.key, *cache.rows_[row.slot], present_keys(key, row.key), row.bytes));
+      store(key, row.key, *cache.rows_[row.slot], present_keys(key, row.key), row.bytes);
     });
   }
   /// Returns whether the row existed.
@@ -337,18 +336,10 @@ class DeclaredRows {
   IndexKeys keys_of([[maybe_unused]] const K& key, [[maybe_unused]] std::string_view bytes,
                     [[maybe_unused]] const V& row) const {
     IndexKeys keys;
-    if (!open_.has_indexes()) return keys;
-    keys.reserve(Declared::part_count);
-    declared_->each_index([&](const auto& index) {
-      const auto position = open_.maintained(index.name, bytes);
-      if (position) index.each_key(key, row, [&](Bytes&& one) { keys.emplace_back(*position, std::move(one)); });
-    });
-    if constexpr (Declared::has_rules) {
-      declared_->each_rule([&](const auto& rule) {
-        const auto position = open_.enforced(rule.name, bytes);
-        if (position)
-          rule.each_rule_key(key, row, [&](Bytes rule_key) { keys.emplace_back(*position, std::move(rule_key)); });
-      });
+    if constexpr (Declared::part_count > 0) {
+      if (!open_.has_indexes()) return keys;
+      KeysInForce sink(open_, bytes, keys, Declared::part_count);
+      declared_->add_keys(key, row, sink);
     }
     return keys;
   }
@@ -363,9 +354,9 @@ class DeclaredRows {
     }
   }
   /// Writes a row and its index keys, unless its bytes equal `unchanged`. If the table still stores an older layout, which may discard
-  /// fields, this returns the row as it will be read back, and computes the index keys from that.
-  std::optional<V> store(const K& key, std::string_view bytes, const V& row, IndexKeys before,
-                         std::optional<std::string_view> unchanged = {}) {
+  /// fields, this computes the index keys from the row as it will be read back, and assigns that to `kept_row`, unless that is nullptr.
+  void store(const K& key, std::string_view bytes, const V& row, IndexKeys&& before,
+             std::optional<std::string_view> unchanged = {}, [[maybe_unused]] V* kept_row = nullptr) {
     if (has_no_old_form(bytes)) open_.refuse_key();
     const auto& formats = declared_->formats();
     const auto tag = open_.tag();
@@ -373,15 +364,17 @@ class DeclaredRows {
     ValueWriter encoded;
     formats.write(encoded, format, row);
     const std::string_view value = encoded.view();
-    std::optional<V> read_back;
-    if (format != formats.newest) {
-      read_back = declared_->read_row(bytes, value);
-      if (const Bytes whole = encode_row_value(row), kept = encode_row_value(*read_back); kept != whole)
-        open_.report_loss(bytes, whole, kept);
+    if constexpr (Declared::has_layouts) {
+      if (format != formats.newest) {
+        V read_back = declared_->read_row(bytes, value);
+        if (const Bytes whole = encode_row_value(row), kept = encode_row_value(read_back); kept != whole)
+          open_.report_loss(bytes, whole, kept);
+        if (value != unchanged) writable().write(bytes, value, std::move(before), keys_of(key, bytes, read_back));
+        if (kept_row != nullptr) *kept_row = std::move(read_back);
+        return;
+      }
     }
-    if (value != unchanged)
-      writable().write(bytes, value, std::move(before), keys_of(key, bytes, read_back ? *read_back : row));
-    return read_back;
+    if (value != unchanged) writable().write(bytes, value, std::move(before), keys_of(key, bytes, row));
   }
 
   const Declared* declared_;

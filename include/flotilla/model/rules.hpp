@@ -73,16 +73,16 @@ struct TargetKeys {
       return encode_key(given);
     }
   }
-  template <class Index, class K, class V, class Add>
-  static void each_rule_key(const Index& index, const K& key, const V& row, const Add& add) {
+  template <class Index, class K, class V>
+  static void each_rule_key(const Index& index, const K& key, const V& row, KeySink& sink) {
     const auto& keys = index.keys_of(key, row);
     using Keys = std::remove_cvref_t<decltype(keys)>;
     if constexpr (!HasManyKeys<Keys>) {
-      add(rule_key_of(keys));
+      sink.add(rule_key_of(keys));
     } else if constexpr (IsOptional<Keys>) {
-      if (keys) add(rule_key_of(*keys));
+      if (keys) sink.add(rule_key_of(*keys));
     } else {
-      for (const typename Keys::value_type& one : keys) add(rule_key_of(one));
+      for (const typename Keys::value_type& one : keys) sink.add(rule_key_of(one));
     }
   }
   template <class Index, class K, class V>
@@ -92,14 +92,11 @@ struct TargetKeys {
                   "one of several parts is optional, pass a function that returns an optional key");
   }
   static void describe(RuleDeclaration& rule, std::string_view target, bool cascades) {
-    rule.key_type = type_text<Key>();
-    rule.target = target;
-    rule.cascades = cascades;
-    rule.prefix_of = [](std::string_view rule_key) {
+    rule.set_target(target, type_info<Key>(), cascades, [](std::string_view rule_key) {
       // key_to_find() gives no bytes only for the text "\0".
       const Key key = read_stored_key<Key>("a target", rule_key.empty() ? empty_text_key : rule_key, !rule_key.empty());
       return key_start<Key, true>(key).bytes;
-    };
+    });
   }
 };
 
@@ -117,8 +114,8 @@ struct UnindexedReference {
     return *this;
   }
 
-  void each_rule_key(const auto& key, const auto& row, const auto& add) const {
-    TargetKeys<Key>::each_rule_key(keys, key, row, add);
+  void each_rule_key(const auto& key, const auto& row, KeySink& sink) const {
+    TargetKeys<Key>::each_rule_key(keys, key, row, sink);
   }
   template <class K, class V>
   static constexpr void check() {
@@ -148,8 +145,8 @@ struct ReferenceOf : model::IndexOf<false, F...> {
   /// Deleted, because its result would be only an index, without the rule.
   void sparse() const = delete;
 
-  void each_rule_key(const auto& key, const auto& row, const auto& add) const {
-    TargetKeys<Key>::each_rule_key(*this, key, row, add);
+  void each_rule_key(const auto& key, const auto& row, KeySink& sink) const {
+    TargetKeys<Key>::each_rule_key(*this, key, row, sink);
   }
   template <class K, class V>
   static constexpr void check() {
@@ -210,8 +207,8 @@ struct KeyReference {
     return first_parts(tied_parts(key), std::make_index_sequence<part_count<K>>());
   }
 
-  void each_rule_key(const auto& key, const auto&, const auto& add) const {
-    add(TargetKeys<Key>::rule_key_of(parts_in(key)));
+  void each_rule_key(const auto& key, const auto&, KeySink& sink) const {
+    sink.add(TargetKeys<Key>::rule_key_of(parts_in(key)));
   }
   template <class K, class V>
   static constexpr void check() {
@@ -238,8 +235,8 @@ struct CheckOf {
   F holds;
   bool is_dropped = false;
 
-  void each_rule_key(const auto& key, const auto& row, const auto& add) const {
-    if (!index_part(holds, key, row)) add(Bytes());
+  void each_rule_key(const auto& key, const auto& row, KeySink& sink) const {
+    if (!index_part(holds, key, row)) sink.add(Bytes());
   }
   template <class K, class V>
   static constexpr void check() {
@@ -303,6 +300,14 @@ struct TotalSource {
   void select_from(Range& range, const KeyStart& start) const { Ranges::from(range, start); }
 };
 
+/// Turns the groups of a row into the rule keys of a total.
+struct WithAmounts {
+  KeySink& sink;
+  Bytes amounts;
+
+  void add(Bytes&& group) { sink.add(std::move(group) + amounts); }
+};
+
 /// Puts all rows into one group, for a total without parts.
 struct OneGroup {
   constexpr bool operator()(const auto&) const { return true; }
@@ -325,12 +330,12 @@ struct TotalOf {
     return {name, groups, std::tuple_cat(amounts, std::tuple<More...>(more...)), is_dropped};
   }
 
-  template <class K, class V, class Add>
-  void each_rule_key(const K& key, const V& row, const Add& add) const {
+  template <class K, class V>
+  void each_rule_key(const K& key, const V& row, KeySink& sink) const {
     KeyWriter out;
     std::apply([&](const Amounts&... amount) { (write_amount(out, index_part(amount, key, row)), ...); }, amounts);
-    const Bytes written = out.take();
-    groups.each_key(key, row, [&](Bytes group) { add(std::move(group) + written); });
+    WithAmounts with_amounts{sink, out.take()};
+    groups.each_key(key, row, with_amounts);
   }
   template <class K, class V>
   static constexpr void check() {
@@ -366,17 +371,6 @@ struct TotalOf {
                                                             source);
   }
 };
-
-template <class Declared, class Rule>
-RuleDeclaration describe_rule(const Declared& table, const Rule& rule) {
-  RuleDeclaration described{std::string(rule.name), Rule::rule_kind, rule.is_dropped};
-  described.add_rule_keys = [table, rule](std::string_view key, std::string_view row, std::vector<Bytes>& rule_keys) {
-    rule.each_rule_key(table.read_key(key, true), table.read_row(key, row),
-                       [&](Bytes rule_key) { rule_keys.push_back(std::move(rule_key)); });
-  };
-  rule.template describe<typename Declared::Key, typename Declared::Value>(described);
-  return described;
-}
 
 }  // namespace flotilla::detail
 

@@ -14,9 +14,10 @@
 
 #include "flotilla/detail/declaration.hpp"
 #include "flotilla/detail/open_table.hpp"
+#include "flotilla/detail/pack.hpp"
 #include "flotilla/detail/row_formats.hpp"
 #include "flotilla/detail/table_keys.hpp"
-#include "flotilla/detail/type_text.hpp"
+#include "flotilla/detail/type_info.hpp"
 #include "flotilla/model/edits.hpp"
 #include "flotilla/model/index.hpp"
 #include "flotilla/model/layout.hpp"
@@ -39,12 +40,30 @@ struct PrefixOf {
 
 namespace flotilla::detail {
 
+template <class K, class V, bool Unique, class... F>
+void describe_index(TableDeclaration& table, const model::IndexOf<Unique, F...>& index) {
+  using Index = model::IndexOf<Unique, F...>;
+  [&]<std::size_t... I>(std::index_sequence<I...>) {
+    table.add_index({.name = index.name,
+                     .key = &type_info<KeyOfIndex<Index, K, V>>(),
+                     .is_unique = Unique,
+                     .has_one_per_row = !HasManyKeys<KeysOfIndex<Index, K, V>> && !index.is_sparse,
+                     .is_dropped = index.is_dropped,
+                     .is_log_structured = index.is_log_structured,
+                     .is_only_named = std::is_same_v<Index, NamedIndex>},
+                    {field_of<K, V>(std::get<I>(index.parts))...});
+  }
+  (std::index_sequence_for<F...>());
+}
+
 template <class K, class V, class Layouts, class Indexes, class Origin, class Rules>
 class DeclaredTable;
 
 /// What model::table() returns.
-template <class K, class V, class... Layouts, class... Indexes, class Origin, class... Rules>
-class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin, std::tuple<Rules...>> {
+template <class K, class V, class... Layouts, std::size_t... I, class... Indexes, class Origin, std::size_t... R,
+          class... Rules>
+class DeclaredTable<K, V, std::tuple<Layouts...>, PackOf<std::index_sequence<I...>, Indexes...>, Origin,
+                    PackOf<std::index_sequence<R...>, Rules...>> {
   static_assert(is_allowed_or_explained<K, true>(),
                 "this type cannot be the key of a table; keys.hpp lists those that can");
   static_assert(!has_view<V>(), "a table returns copies of its rows: use std::string instead of std::string_view");
@@ -60,17 +79,17 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin
   using Value = V;
 
   constexpr DeclaredTable(std::string_view name, std::string_view finished, const std::tuple<Layouts...>& layouts,
-                          const std::tuple<Indexes...>& indexes, const Origin& origin,
-                          const std::tuple<Rules...>& rules)
+                          const Pack<Indexes...>& indexes, const Origin& origin, const Pack<Rules...>& rules)
       : name_(name),
-        formats_(std::make_from_tuple<RowFormats<V, Layouts...>>(std::tuple_cat(std::tuple(finished), layouts))),
+        formats_(finished, layouts, std::index_sequence_for<Layouts...>()),
         indexes_(indexes),
         keys_{origin},
         rules_(rules) {
     for (const std::string_view layout : formats_.names()) names_hash_ = hash_of_name(layout, names_hash_);
-    each_index([this](const auto& index) { names_hash_ = hash_of_name(index.name, names_hash_ + index.is_sparse); });
-    if constexpr (has_rules)
-      each_rule([this](const auto& rule) { names_hash_ = hash_of_name(rule.name, names_hash_); });
+    ((names_hash_ = hash_of_name(value_at<I>(indexes).name,
+                                 names_hash_ + value_at<I>(indexes).is_sparse + 2 * Indexes::is_unique)),
+     ...);
+    ((names_hash_ = hash_of_name(value_at<R>(rules).name, names_hash_)), ...);
   }
 
   constexpr std::string_view name() const noexcept { return name_; }
@@ -92,6 +111,7 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin
   template <class Part>
   static constexpr bool has_part = (std::is_same_v<Part, Layouts> || ...) || (std::is_same_v<Part, Indexes> || ...) ||
                                    (std::is_same_v<Part, Rules> || ...);
+  static constexpr bool has_layouts = sizeof...(Layouts) > 0;
   static constexpr bool has_rules = sizeof...(Rules) > 0;
   static constexpr std::size_t part_count = sizeof...(Indexes) + sizeof...(Rules);  ///< without layouts
   static constexpr bool has_origin = IsOrigin<Origin>::value;
@@ -103,19 +123,20 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin
                                    std::is_same_v<Part, FinishedLayout> || std::is_same_v<Part, Origin>;
 
   constexpr const RowFormats<V, Layouts...>& formats() const noexcept { return formats_; }
-  template <class F>
-  constexpr void each_index(const F& visit) const {
-    std::apply([&](const Indexes&... index) { (visit(index), ...); }, indexes_);
-  }
-  template <class F>
-  constexpr void each_rule(const F& visit) const {
-    std::apply([&](const Rules&... rule) { (visit(rule), ...); }, rules_);
+  void add_keys([[maybe_unused]] const K& key, [[maybe_unused]] const V& row, [[maybe_unused]] KeySink& sink) const {
+    ((sink.wants_index(indexes_.Slot<I, Indexes>::value.name)
+          ? indexes_.Slot<I, Indexes>::value.each_key(key, row, sink)
+          : void()),
+     ...);
+    ((sink.wants_rule(rules_.Slot<R, Rules>::value.name) ? rules_.Slot<R, Rules>::value.each_rule_key(key, row, sink)
+                                                         : void()),
+     ...);
   }
 
   constexpr const Keys& keys() const noexcept { return keys_; }
   K read_key(std::string_view bytes, bool is_recorded) const { return read_stored_key<K>(name_, bytes, is_recorded); }
   V read_row(std::string_view key, std::string_view row) const try { return formats_.read(row); } catch (...) {
-    throw_unreadable(name_, type_text<K>(), key);
+    throw_unreadable(name_, type_text(type_info<K>()), key);
   }
 
   // For DB::get() and Client::get().
@@ -139,17 +160,12 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin
   }
 
   Opener opener() const {
-    static const std::uint64_t types_hash = hash_of_name(
-        type_text<std::tuple<K, V, typename Layouts::Old...,
-                             std::pair<KeyOfIndex<Indexes, K, V>, std::array<bool, Indexes::is_unique>>...>>());
-    const auto describe = [](const void* self) {
-      return static_cast<const DeclaredTable*>(self)->flotilla_declaration();
-    };
-    return {name_, types_hash ^ names_hash_, this, describe, keys_.origin.name};
+    static const std::uint64_t types_hash =
+        hash_of_types(type_list<K, V, typename Layouts::Old..., KeyOfIndex<Indexes, K, V>...>);
+    return {name_, types_hash ^ names_hash_, this, &describe, keys_.origin.name};
   }
   TableDeclaration flotilla_declaration() const {
-    TableDeclaration table{std::string(name_), type_text<K>(), {}, {}};
-    table.key_meaning = meaning_text<K>();
+    TableDeclaration table(name_, type_info<K>());
     if constexpr (has_origin) {
       using Old = typename Keys::Old;
       table.was = OriginDeclaration{std::string(keys_.origin.name), type_text<Old>(), meaning_text<Old>(), {}};
@@ -165,50 +181,32 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin
         };
       }
     }
-    formats_.describe(table.formats);
-    each_index([&]<class Index>(const Index& index) {
-      const auto add_keys = [self = *this, index](std::string_view key, std::string_view row,
-                                                  std::vector<Bytes>& keys) {
-        index.each_key(self.read_key(key, true), self.read_row(key, row),
-                       [&](Bytes one) { keys.push_back(std::move(one)); });
-      };
-      table.indexes.push_back({std::string(index.name), type_text<KeyOfIndex<Index, K, V>>(), Index::is_unique,
-                               !HasManyKeys<KeysOfIndex<Index, K, V>> && !index.is_sparse, index.is_dropped, add_keys});
-      table.indexes.back().is_log_structured = index.is_log_structured;
-      if (std::is_same_v<Index, NamedIndex>) table.indexes.back().add_keys = nullptr;
-      table.indexes.back().key_meaning = meaning_text<KeyOfIndex<Index, K, V>>();
-      table.indexes.back().fields = fields_at<K, V>(index.parts);
-    });
-    if constexpr (has_rules) each_rule([&](const auto& rule) { table.rules.push_back(describe_rule(*this, rule)); });
-    if constexpr (sizeof...(Indexes) + sizeof...(Rules) > 0) {
-      table.add_all_keys = [self = *this](std::string_view bytes, std::string_view value, std::vector<Bytes>* list) {
-        const K key = self.read_key(bytes, true);
-        const V row = self.read_row(bytes, value);
-        const auto add = [&list](Bytes one) { list->push_back(std::move(one)); };
-        self.each_index([&](const auto& index) { index.each_key(key, row, add), ++list; });
-        self.each_rule([&](const auto& rule) { rule.each_rule_key(key, row, add), ++list; });
-      };
-    }
+    formats_.describe(table);
+    if constexpr (part_count > 0) table.compute_keys_with(&add_stored_keys, Closure(new DeclaredTable(*this)));
+    (describe_index<K, V>(table, indexes_.Slot<I, Indexes>::value), ...);
+    (rules_.Slot<R, Rules>::value.template describe<K, V>(
+         table.add_rule(rules_.Slot<R, Rules>::value.name, Rules::rule_kind, rules_.Slot<R, Rules>::value.is_dropped)),
+     ...);
     return table;
   }
 
  private:
+  static TableDeclaration describe(const void* table) {
+    return static_cast<const DeclaredTable*>(table)->flotilla_declaration();
+  }
+  static void add_stored_keys(const void* table, std::string_view key, std::string_view bytes, KeySink& sink) {
+    const DeclaredTable& self = *static_cast<const DeclaredTable*>(table);
+    const V row = self.read_row(key, bytes);
+    self.add_keys(self.read_key(key, true), row, sink);
+  }
+
   std::string_view name_;
   RowFormats<V, Layouts...> formats_;
-  std::tuple<Indexes...> indexes_;
+  Pack<Indexes...> indexes_;
   Keys keys_;
-  std::tuple<Rules...> rules_;
+  Pack<Rules...> rules_;
   std::uint64_t names_hash_ = 1;
 };
-
-template <bool IsWanted, class Part>
-constexpr auto tuple_if(const Part& part) {
-  if constexpr (IsWanted) {
-    return std::tuple<Part>(part);
-  } else {
-    return std::tuple<>();
-  }
-}
 
 template <class Declared>
 struct DroppedTable {
@@ -216,7 +214,7 @@ struct DroppedTable {
 
   auto flotilla_declaration() const {
     if constexpr (IsText<Declared>) {
-      return TableDeclaration{std::string(table), {}, {}, {}, true};
+      return TableDeclaration(table, true);
     } else {
       auto declaration = table.flotilla_declaration();
       declaration.is_dropped = true;
@@ -226,13 +224,26 @@ struct DroppedTable {
 };
 using DroppedName = DroppedTable<std::string_view>;
 
+/// Among the parts of a table, a dropped name stands for an index.
 template <class Part>
-constexpr auto tuple_if_index(const Part& part) {
+constexpr decltype(auto) as_index(const Part& part) {
   if constexpr (std::is_same_v<Part, DroppedName>) {
-    return std::tuple(NamedIndex{part.table, {}, true});
+    return NamedIndex{part.table, {}, true};
   } else {
-    return tuple_if<IsIndex<Part>::value>(part);
+    return part;
   }
+}
+template <class Part>
+using AsIndex = std::conditional_t<std::is_same_v<Part, DroppedName>, NamedIndex, Part>;
+
+template <std::size_t... I, class... T>
+constexpr auto last_of(const PackOf<std::index_sequence<I...>, T...>& pack) {
+  return value_at<sizeof...(T) - 1>(pack);
+}
+
+template <class V, std::size_t... I, class... T>
+constexpr auto layouts_of([[maybe_unused]] const PackOf<std::index_sequence<I...>, T...>& changes) {
+  return layouts_making<V, V, sizeof...(T)>(std::tuple<T...>(value_at<I>(changes)...));
 }
 
 }  // namespace flotilla::detail
@@ -252,19 +263,22 @@ constexpr auto table(std::string_view name, const Parts&... parts) {
                   detail::is_one_of<Parts, detail::FinishedLayout, detail::DroppedName>)&&...),
                 "the parts of a table are indexes and layouts, rules, and was()");
   static_assert((0 + ... + detail::IsOrigin<Parts>::value) <= 1, "a table has only one was(): migrate before the next");
-  auto origin = std::get<0>(
-      std::tuple_cat(detail::tuple_if<detail::IsOrigin<Parts>::value>(parts)..., std::tuple(detail::NoOrigin())));
-  const auto finished = std::tuple_cat(std::tuple(detail::FinishedLayout()),
-                                       detail::tuple_if<std::is_same_v<Parts, detail::FinishedLayout>>(parts)...);
-  constexpr std::size_t newest = std::tuple_size_v<decltype(finished)> - 1;
-  static_assert(newest == 0 || !detail::IsText<V>, "rows that are plain strings have no layouts: use a new table");
-  const auto changes =
-      std::tuple_cat(detail::tuple_if<(detail::IsLayout<Parts>::value || detail::IsFieldEdit<Parts>::value)>(parts)...);
-  auto layouts = detail::layouts_making<V, V, std::tuple_size_v<decltype(changes)>>(changes);
-  auto indexes = std::tuple_cat(detail::tuple_if_index(parts)...);
-  auto rules = std::tuple_cat(detail::tuple_if<detail::IsRule<Parts>>(parts)...);
+  static_assert(!detail::IsText<V> || !(std::is_same_v<Parts, detail::FinishedLayout> || ...),
+                "rows that are plain strings have no layouts: use a new table");
+  using detail::Candidate;
+  using detail::Pack;
+  auto origin =
+      detail::last_of((Pack<detail::NoOrigin>() + ... + Candidate<detail::IsOrigin<Parts>::value, Parts>{parts}));
+  const auto finished = detail::last_of(
+      (Pack<detail::FinishedLayout>() + ... + Candidate<std::is_same_v<Parts, detail::FinishedLayout>, Parts>{parts}));
+  auto layouts = detail::layouts_of<V>((
+      Pack<>() + ... + Candidate<(detail::IsLayout<Parts>::value || detail::IsFieldEdit<Parts>::value), Parts>{parts}));
+  auto indexes =
+      (Pack<>() + ... +
+       Candidate<detail::IsIndex<detail::AsIndex<Parts>>::value, detail::AsIndex<Parts>>{detail::as_index(parts)});
+  auto rules = (Pack<>() + ... + Candidate<detail::IsRule<Parts>, Parts>{parts});
   return detail::DeclaredTable<K, V, decltype(layouts), decltype(indexes), decltype(origin), decltype(rules)>(
-      name, std::get<newest>(finished).name, layouts, indexes, origin, rules);
+      name, finished.name, layouts, indexes, origin, rules);
 }
 
 /// Register this in place of a table, so that DB::migrate() removes its rows and its indexes. Until then, commands can use it.

@@ -6,8 +6,7 @@
 
 #include "encoding/error_text.hpp"
 #include "encoding/error_types.hpp"
-#include "flotilla/detail/end_users.hpp"
-#include "flotilla/detail/handler_jobs.hpp"
+#include "flotilla/detail/host.hpp"
 #include "flotilla/model/errors.hpp"
 #include "flotilla/model/sign_ins.hpp"
 #include "http/application/cross_origin.hpp"
@@ -76,16 +75,16 @@ void log_exception(DB& db, std::string_view thrower) {
   try {
     throw;
   } catch (const std::exception& thrown) {
-    detail::log_handler_error(db, fmt::format("{} has failed: {}", thrower, thrown.what()));
+    detail::Host(db).log(LogLevel::error, fmt::format("{} has failed: {}", thrower, thrown.what()));
   } catch (...) {
-    detail::log_handler_error(db, fmt::format("{} has thrown something that is not a std::exception", thrower));
+    detail::Host(db).log(LogLevel::error, fmt::format("{} has thrown something that is not a std::exception", thrower));
   }
 }
 
 /// Visitors and sign-ins get no keys, values or exceptions. Handlers get complete errors, so the filter applies only here.
 RouteFailure for_client(const Visit& visit, RouteFailure failure) {
   if (visit.is_visitor() || detail::is_end_user(visit.caller))
-    failure.error = detail::for_end_user(visit.db, failure.error);
+    failure.error = detail::Host(visit.db).for_end_user(failure.error);
   return failure;
 }
 
@@ -152,8 +151,8 @@ asio::awaitable<Result<void>> await_handler(Visit& visit, Reply& reply) {
   return detail::initiate<Result<void>>(
       [&visit, &reply](auto done) {
         const auto submit = [&visit, &reply, done] {
-          detail::run_handler(
-              visit.db, visit.is_visitor(), [&visit, &reply] { reply = reply_of_handler(visit); }, done,
+          detail::Host(visit.db).run_handler(
+              visit.is_visitor(), [&visit, &reply] { reply = reply_of_handler(visit); }, done,
               [&visit] { return visit.exchange->unsent.is_expelled(); });
         };
         // A handler that ran a query last time will probably need a read barrier again. Waiting for the barrier here

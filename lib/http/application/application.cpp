@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "flotilla/detail/handler_jobs.hpp"
+#include "flotilla/detail/host.hpp"
 #include "http/exchange/routes.hpp"
 #include "http/request/origins.hpp"
 
@@ -78,7 +78,7 @@ bool Application::allows_visitors(const model::Permission& wanted) const {
 }
 
 void Application::prepare_threads(DB& db) const {
-  std::call_once(has_threads_, [&] { detail::limit_handlers(db, settings_.threads_max, settings_.waiting_max); });
+  std::call_once(has_threads_, [&] { detail::Host(db).limit_handlers(settings_.threads_max, settings_.waiting_max); });
 }
 
 }  // namespace flotilla::http

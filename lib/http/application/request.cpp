@@ -3,9 +3,8 @@
 
 #include <fmt/format.h>
 
-#include "flotilla/detail/abandoned_calls.hpp"
 #include "flotilla/detail/cause.hpp"
-#include "flotilla/detail/end_users.hpp"
+#include "flotilla/detail/host.hpp"
 #include "http/application/visit.hpp"
 #include "http/request/input.hpp"
 
@@ -119,8 +118,8 @@ Result<model::Answer<>> Calls::run_query(std::string_view name, const std::vecto
   if (const Result<void> current = catch_up(visit_, *wanted); !current) return fail(current.error());
   Result<model::Answer<>> answer =
       wanted->consistency == Consistency::linearizable
-          ? detail::query_confirmed(visit_.db, name, args, options.caller, visit_.abandoned)
-          : detail::run_query(visit_.db, name, args, options, visit_.abandoned);
+          ? detail::Host(visit_.db).query_confirmed(name, args, options.caller, visit_.abandoned)
+          : detail::Host(visit_.db).run_query(name, args, options, visit_.abandoned);
   if (has_all_rights_) {
     if (auto valid = visit_.token_check.check_here(visit_.db, visit_.caller); !valid) return fail(valid.error());
   }

@@ -1,6 +1,6 @@
 #include "http/application/token_check.hpp"
 
-#include "flotilla/detail/end_users.hpp"
+#include "flotilla/detail/host.hpp"
 #include "http/exchange/exchange.hpp"
 
 namespace flotilla::http {

@@ -17,9 +17,9 @@ namespace {
 void put_event(UnsentResults& unsent, const model::Function& function, const Result<model::Answer<>>& answer,
                bool is_readable) {
   try {
-    const Result<std::string> text = answer ? answer_as_json(function, *answer, is_readable) : fail(answer.error());
-    unsent.put({.text = text ? fmt::format("event: result\nid: {}\ndata: {}\n\n", answer->index.value, *text)
-                             : failure_event(text.error()),
+    const Result<JsonAnswer> shown = answer ? answer_as_json(function, *answer, is_readable) : fail(answer.error());
+    unsent.put({.text = shown ? fmt::format("event: result\nid: {}\ndata: {}\n\n", answer->index.value, shown->text())
+                              : failure_event(shown.error()),
                 .is_last = !answer && model::is_denied(answer.error())});
   } catch (const std::bad_alloc&) {
     unsent.end();

@@ -29,19 +29,19 @@ Result<QueryRequest> parse_query_request(const Exchange& exchange, const model::
 asio::awaitable<Result<model::Answer<>>> run_query(DB& db, QueryRequest& wanted, const PresenceWatch& presence) {
   return detail::initiate<Result<model::Answer<>>>(
       [&db, &wanted, &presence](auto done) {
-        detail::start_query(db, wanted.function->name, std::move(wanted.args), wanted.options, done,
-                            presence.abandoned());
+        detail::Host(db).start_query(wanted.function->name, std::move(wanted.args), wanted.options, done,
+                                     presence.abandoned());
       },
       use_awaitable);
 }
 
 }  // namespace
 
-asio::awaitable<Result<std::string>> async_answer_as_json(DB& db, const model::Function& function,
-                                                          model::Answer<> answer, bool is_readable) {
+asio::awaitable<Result<JsonAnswer>> async_answer_as_json(DB& db, const model::Function& function,
+                                                         model::Answer<> answer, bool is_readable) {
   if (answer.value.size() <= piece_bytes) co_return answer_as_json(function, answer, is_readable);
   // Converting megabytes here would delay the other clients of this thread.
-  const auto text = std::make_shared<Result<std::string>>();
+  const auto text = std::make_shared<Result<JsonAnswer>>();
   const std::function<void()> convert = [text, function, is_readable, answer = std::move(answer)] {
     *text = answer_as_json(function, answer, is_readable);
   };
@@ -56,13 +56,17 @@ Result<const model::Function*> query_named(const Exchange& exchange, const std::
   return fail(Errc::unknown_command, fmt::format("this member has no query {}. GET /schema lists them", json(name)));
 }
 
-Result<std::string> answer_as_json(const model::Function& function, const model::Answer<>& answer, bool is_readable) {
-  const Result<std::string> result =
+std::string JsonAnswer::text() const {
+  return fmt::format(R"({{"result":{},"index":{}}})", result, index.value);
+}
+
+Result<JsonAnswer> answer_as_json(const model::Function& function, const model::Answer<>& answer, bool is_readable) {
+  Result<std::string> result =
       function.name == detail::sql_query
           ? sql_result_as_json(answer)
           : (is_readable ? model::result_as_readable_json : model::result_as_json)(function, answer.value);
   if (!result) return fail(result.error());
-  return fmt::format(R"({{"result":{},"index":{}}})", *result, answer.index.value);
+  return JsonAnswer{std::move(*result), answer.index};
 }
 
 asio::awaitable<void> answer_query(Exchange& exchange) {
@@ -85,11 +89,11 @@ asio::awaitable<void> answer_query_request(Exchange& exchange, Result<QueryReque
   co_await presence.finish();
   if (!answered) co_return co_await exchange.send(answered.error());
   const Index index = answered->index;
-  asio::awaitable<Result<std::string>> converting =
+  asio::awaitable<Result<JsonAnswer>> converting =
       async_answer_as_json(exchange.db, *wanted->function, std::move(*answered), wanted->is_readable);
-  Result<std::string> text = co_await std::move(converting);
-  if (!text) co_return co_await exchange.send(text.error());
-  Reply reply = make_reply(beast::status::ok, "application/json", std::move(*text) + '\n');
+  const Result<JsonAnswer> shown = co_await std::move(converting);
+  if (!shown) co_return co_await exchange.send(shown.error());
+  Reply reply = make_reply(beast::status::ok, "application/json", shown->text() + '\n');
   reply.set("Flotilla-Index", std::to_string(index.value));
   co_await exchange.send(std::move(reply));
 }

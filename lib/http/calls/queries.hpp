@@ -18,13 +18,22 @@ struct QueryRequest {
 /// Fails with unknown_command if this member has no such query.
 Result<const model::Function*> query_named(const Exchange& exchange, const std::string& name);
 
-/// Returns {"result":...,"index":...}, or why JSON cannot carry the result.
-Result<std::string> answer_as_json(const model::Function& function, const model::Answer<>& answer,
-                                   bool is_readable = false);
+/// The answer to a query or a command, whose result is already JSON.
+struct JsonAnswer {
+  std::string result;
+  Index index;
+
+  /// Returns {"result":...,"index":...}.
+  std::string text() const;
+};
+
+/// Fails if JSON cannot carry the result.
+Result<JsonAnswer> answer_as_json(const model::Function& function, const model::Answer<>& answer,
+                                  bool is_readable = false);
 
 /// Works like answer_as_json(), but converts a large answer on another thread.
-asio::awaitable<Result<std::string>> async_answer_as_json(DB& db, const model::Function& function,
-                                                          model::Answer<> answer, bool is_readable);
+asio::awaitable<Result<JsonAnswer>> async_answer_as_json(DB& db, const model::Function& function,
+                                                         model::Answer<> answer, bool is_readable);
 
 Result<std::string> sql_result_as_json(const model::Answer<>& answer);
 

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <memory>
 
-#include "flotilla/detail/long_jobs.hpp"
+#include "flotilla/detail/host.hpp"
 #include "http/exchange/exchange.hpp"
 
 namespace flotilla::http {
@@ -29,9 +29,8 @@ void watch_presence(Stream& stream, const std::shared_ptr<Presence>& presence) {
 std::future<Result<Backup>> begin_backup(DB& db, Consistency consistency, const std::shared_ptr<Presence>& presence) {
   const auto promise = std::make_shared<std::promise<Result<Backup>>>();
   auto future = promise->get_future();
-  detail::make_backup_to_send(
-      db, [promise](Result<Backup> made) { promise->set_value(std::move(made)); },
-      [presence] { return presence->has_gone.load(); }, consistency);
+  detail::Host(db).make_backup_to_send([promise](Result<Backup> made) { promise->set_value(std::move(made)); },
+                                       [presence] { return presence->has_gone.load(); }, consistency);
   return future;
 }
 

@@ -10,8 +10,7 @@
 #include "encoding/error_text.hpp"
 #include "encoding/error_types.hpp"
 #include "flotilla/detail/cause.hpp"
-#include "flotilla/detail/end_users.hpp"
-#include "flotilla/detail/long_jobs.hpp"
+#include "flotilla/detail/host.hpp"
 #include "flotilla/model/errors.hpp"
 #include "http/request/admission.hpp"
 #include "http/request/input.hpp"
@@ -89,9 +88,9 @@ std::string failure_event(const Error& error) {
 
 Result<ReadTxn> read_as(DB& db, const model::Caller& caller, const model::Permission& wanted) {
   Result<ReadTxn> txn = db.read();
-  if (!txn) return fail(detail::for_caller(db, caller, txn.error()));
+  if (!txn) return fail(detail::Host(db).for_caller(caller, txn.error()));
   if (const Result<void> allowed = caller.check(*txn, wanted); !allowed)
-    return fail(detail::for_caller(db, caller, allowed.error()));
+    return fail(detail::Host(db).for_caller(caller, allowed.error()));
   return txn;
 }
 
@@ -110,9 +109,9 @@ Result<void> Exchange::check_right() const {
 
 Reply read_reply(const Exchange& exchange, Result<ReadTxn>& txn, ReplyOf reply_of) {
   Reply reply =
-      txn ? reply_of(exchange, *txn) : make_reply(detail::for_caller(exchange.db, exchange.caller, txn.error()));
+      txn ? reply_of(exchange, *txn) : make_reply(detail::Host(exchange.db).for_caller(exchange.caller, txn.error()));
   if (txn && txn->error() && detail::is_end_user(exchange.caller))
-    reply = make_reply(detail::for_end_user(exchange.db, *txn->error()));
+    reply = make_reply(detail::Host(exchange.db).for_end_user(*txn->error()));
   txn = fail(Errc::closed, "");
   return reply;
 }
@@ -236,7 +235,7 @@ asio::awaitable<void> Exchange::send(beast::status status, std::string_view type
 }
 
 asio::awaitable<void> Exchange::send(const Error& error) {
-  Reply reply = make_reply(detail::for_caller(db, caller, error));
+  Reply reply = make_reply(detail::Host(db).for_caller(caller, error));
   // On other paths, 404 would say that the key does not exist.
   if (error == Errc::unknown_command && !reads()) {
     if (target.first == "commands") {
@@ -346,7 +345,7 @@ asio::awaitable<Result<ReadTxn>> open_read(Exchange& exchange, std::string_view 
 asio::awaitable<Result<void>> async_confirmed(DB& db, detail::SeenState seen) {
   return detail::initiate<Result<void>>(
       [&db, seen](auto done) {
-        detail::when_confirmed(db, seen, [done](Result<void> result) { done(std::move(result)); });
+        detail::Host(db).when_confirmed(seen, [done](Result<void> result) { done(std::move(result)); });
       },
       use_awaitable);
 }
@@ -356,10 +355,10 @@ asio::awaitable<void> read_and_send(Exchange& exchange, ReplyOf reply_of, std::s
   const bool must_confirm = txn && exchange.consistency() == Consistency::linearizable;
   const detail::SeenState seen = must_confirm ? detail::SeenState::of(*txn) : detail::SeenState();
   Reply reply = read_reply(exchange, txn, reply_of);
-  if (must_confirm && !detail::is_confirmed(exchange.db, seen)) {
+  if (must_confirm && !detail::Host(exchange.db).is_confirmed(seen)) {
     exchange.unsent.set(reply.body().capacity());
     const Result<void> confirmed = co_await async_confirmed(exchange.db, seen);
-    if (!confirmed) reply = make_reply(detail::for_caller(exchange.db, exchange.caller, confirmed.error()));
+    if (!confirmed) reply = make_reply(detail::Host(exchange.db).for_caller(exchange.caller, confirmed.error()));
   }
   co_await exchange.send(std::move(reply));
 }
@@ -367,7 +366,7 @@ asio::awaitable<void> read_and_send(Exchange& exchange, ReplyOf reply_of, std::s
 asio::awaitable<Result<void>> async_long_read(DB& db, const std::function<void()>& work) {
   return detail::initiate<Result<void>>(
       [&db, &work](auto done) {
-        detail::run_long_read(db, work, [done](Result<void> result) { done(std::move(result)); });
+        detail::Host(db).run_long_read(work, [done](Result<void> result) { done(std::move(result)); });
       },
       use_awaitable);
 }

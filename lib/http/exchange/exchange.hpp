@@ -14,7 +14,7 @@
 #include <boost/beast/core.hpp>
 #include <boost/beast/http.hpp>
 
-#include "flotilla/detail/confirmation.hpp"
+#include "flotilla/detail/host.hpp"
 #include "flotilla/detail/stream_limits.hpp"
 #include "flotilla/http.hpp"
 #include "flotilla/model/functions.hpp"
@@ -154,14 +154,14 @@ Result<ReadTxn> read_as(DB& db, const model::Caller& caller, const model::Permis
 Result<model::QueryOptions> read_options(const Exchange& exchange, std::string_view parameters);
 /// Waits as read_options() says, and then returns Exchange::read(). A linearizable answer from it must wait for async_confirmed().
 asio::awaitable<Result<ReadTxn>> open_read(Exchange& exchange, std::string_view parameters = "consistency");
-/// See detail::when_confirmed().
+/// See detail::Host::when_confirmed().
 asio::awaitable<Result<void>> async_confirmed(DB& db, detail::SeenState seen);
 /// Makes a reply from open_read(), and sends it. While a linearizable one waits to be confirmed, it holds no transaction.
 asio::awaitable<void> read_and_send(Exchange& exchange, ReplyOf reply_of, std::string_view parameters = "consistency");
 /// The options of a command: its caller, and the Idempotency-Key as its request id.
 CallOptions call_options(const Exchange& exchange);
 
-/// See detail::run_long_read().
+/// See detail::Host::run_long_read().
 asio::awaitable<Result<void>> async_long_read(DB& db, const std::function<void()>& work);
 
 /// Waits for a result without holding up the thread, which serves others, too.

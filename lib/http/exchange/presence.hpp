@@ -3,7 +3,8 @@
 
 #include <memory>
 
-#include "flotilla/detail/abandoned_calls.hpp"
+#include "flotilla/detail/host.hpp"
+#include "flotilla/detail/stream_limits.hpp"
 #include "http/exchange/exchange.hpp"
 
 namespace flotilla::http {

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "flotilla/detail/request_memory.hpp"
+#include "flotilla/detail/host.hpp"
 #include "http/exchange/exchange.hpp"
 #include "http/page/page_text.hpp"
 
@@ -29,7 +29,7 @@ Reply console_caller(const Exchange& exchange, const ReadTxn& txn) {
   return make_reply(
       beast::status::ok, "application/json",
       fmt::format(R"({{"name":{},"sql":{},"request_memory_ms":{},"heartbeat_ms":{}}})", json(exchange.caller.name()),
-                  may_run_sql, detail::request_memory_of(exchange.db).count(), exchange.options.heartbeat.count()));
+                  may_run_sql, detail::Host(exchange.db).request_memory().count(), exchange.options.heartbeat.count()));
 }
 
 }  // namespace

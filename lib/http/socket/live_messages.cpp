@@ -1,16 +1,14 @@
 #include "http/socket/live_messages.hpp"
 
-#include <string_view>
-
 #include <fmt/format.h>
 
-#include "flotilla/detail/end_users.hpp"
+#include "flotilla/detail/host.hpp"
 
 namespace flotilla::http {
 
-UnsentResults::Message LiveMessages::answer(std::uint64_t id, const Result<std::string>& answer, bool is_last) const {
+UnsentResults::Message LiveMessages::answer(std::uint64_t id, const Result<JsonAnswer>& answer, bool is_last) const {
   if (!answer) return failure(id, answer.error(), is_last || model::is_denied(answer.error()));
-  return {id, fmt::format(R"({{"id":{},{})", id, std::string_view(*answer).substr(1)), is_last};
+  return {id, fmt::format(R"({{"id":{},"result":{},"index":{}}})", id, answer->result, answer->index.value), is_last};
 }
 
 UnsentResults::Message LiveMessages::failure(std::uint64_t id, const Error& why, bool is_last) const {
@@ -24,7 +22,7 @@ std::string LiveMessages::cause(const Error& why) const {
 }
 
 std::string LiveMessages::fields_of(const Error& why, beast::status status) const {
-  return failure_fields(detail::for_caller(*db_, caller_, why), status);
+  return failure_fields(detail::Host(*db_).for_caller(caller_, why), status);
 }
 
 }  // namespace flotilla::http

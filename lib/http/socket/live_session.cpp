@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 
 #include "common/access.hpp"
-#include "flotilla/detail/abandoned_calls.hpp"
 #include "flotilla/detail/cause.hpp"
+#include "flotilla/detail/host.hpp"
 #include "flotilla/model/function_json.hpp"
 #include "flotilla/sql.hpp"
 #include "http/calls/queries.hpp"
@@ -39,8 +39,8 @@ struct SingleQuery {
 asio::awaitable<Result<model::Answer<>>> start_single_query(DB& db, SingleQuery& query) {
   return detail::initiate<Result<model::Answer<>>>(
       [&db, &query](auto done) {
-        detail::start_query(db, query.function.name, std::move(query.request.args), query.request.options, done,
-                            [wanted = query.wanted] { return wanted.expired(); });
+        detail::Host(db).start_query(query.function.name, std::move(query.request.args), query.request.options, done,
+                                     [wanted = query.wanted] { return wanted.expired(); });
       },
       use_awaitable);
 }
@@ -48,15 +48,15 @@ asio::awaitable<Result<model::Answer<>>> start_single_query(DB& db, SingleQuery&
 asio::awaitable<void> answer_single_query(DB& db, std::unique_ptr<SingleQuery> query) {
   try {
     Result<model::Answer<>> answer = co_await start_single_query(db, *query);
-    Result<std::string> text;
+    Result<JsonAnswer> shown;
     if (answer) {
-      asio::awaitable<Result<std::string>> converting =
+      asio::awaitable<Result<JsonAnswer>> converting =
           async_answer_as_json(db, query->function, std::move(*answer), query->request.is_readable);
-      text = co_await std::move(converting);
+      shown = co_await std::move(converting);
     } else {
-      text = fail(answer.error());
+      shown = fail(answer.error());
     }
-    if (!query->wanted.expired()) query->unsent->put(query->messages.answer(query->id, text, true));
+    if (!query->wanted.expired()) query->unsent->put(query->messages.answer(query->id, shown, true));
   } catch (const std::bad_alloc&) {
     query->unsent->end();
   }

@@ -48,19 +48,19 @@ asio::awaitable<void> SocketCalls::run(DB& db, Call call, std::shared_ptr<Runnin
 }
 
 Result<std::string> SocketCalls::take_answer(const LiveMessages& messages) {
-  const Result<std::string> answer = answer_of(*running_);
+  const Result<JsonAnswer> answer = answer_of(*running_);
   if (answer || !is_worth_repeating(answer.error())) return messages.answer(running_->id, answer, true).text;
   finish();
   return fail(answer.error());
 }
 
-Result<std::string> SocketCalls::answer_of(const Running& call) const {
+Result<JsonAnswer> SocketCalls::answer_of(const Running& call) const {
   if (!*call.result) return fail(call.result->error());
-  const Result<std::string> result =
+  Result<std::string> result =
       command_result_as_json(call.function, **call.result, call.is_readable ? ResultForm::readable : ResultForm::typed);
   if (!result) return fail(result.error());
   const Result<ReadTxn> txn = exchange_.db.read();
-  return fmt::format(R"({{"result":{},"index":{}}})", *result, txn ? txn->index().value : 0);
+  return JsonAnswer{std::move(*result), txn ? txn->index() : Index()};
 }
 
 }  // namespace flotilla::http

@@ -42,7 +42,7 @@ class SocketCalls {
 
   static asio::awaitable<void> run(DB& db, Call call, std::shared_ptr<Running> running,
                                    std::shared_ptr<UnsentResults> unsent);
-  Result<std::string> answer_of(const Running& call) const;
+  Result<JsonAnswer> answer_of(const Running& call) const;
 
   const Exchange& exchange_;
   const std::shared_ptr<UnsentResults> unsent_;

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "flotilla/detail/reading.hpp"
+#include "flotilla/detail/catalog_view.hpp"
 #include "flotilla/standard.hpp"
 #include "http/exchange/exchange.hpp"
 #include "http/tables/row_pages.hpp"
@@ -34,7 +34,7 @@ Reply condition_failed(const char* why) {
 }
 
 Reply value_of(const Exchange& exchange, const ReadTxn& txn) {
-  if (const auto named = detail::Reading::check_name(txn, exchange.target.second); !named)
+  if (const auto named = detail::CatalogView(txn).check_name(exchange.target.second); !named)
     return make_reply(named.error());
   const auto value = txn.table(exchange.target.second).get(exchange.target.rest);
   if (txn.error()) return make_reply(*txn.error());
@@ -52,7 +52,7 @@ Reply value_of(const Exchange& exchange, const ReadTxn& txn) {
 }
 
 Result<WantedRows> wanted_rows(const Target& target, const ReadTxn& txn, std::size_t default_limit) {
-  if (auto named = detail::Reading::check_name(txn, target.second); !named) return fail(named.error());
+  if (auto named = detail::CatalogView(txn).check_name(target.second); !named) return fail(named.error());
   const std::string prefix = target.value("prefix").value_or("");
   WantedRows wanted{.table = target.second,
                     .from = std::max(target.value("from").value_or(""), prefix),
@@ -94,7 +94,7 @@ asio::awaitable<void> list_rows(Exchange& exchange) {
   if (!held) co_return co_await exchange.send(held.error());
   const std::shared_ptr<const ReadTxn>& txn = *held;
   const detail::SeenState seen = detail::SeenState::of(*txn);
-  if (exchange.consistency() == Consistency::linearizable && !detail::is_confirmed(exchange.db, seen)) {
+  if (exchange.consistency() == Consistency::linearizable && !detail::Host(exchange.db).is_confirmed(seen)) {
     const Result<void> confirmed = co_await async_confirmed(exchange.db, seen);
     if (!confirmed) co_return co_await exchange.send(confirmed.error());
   }

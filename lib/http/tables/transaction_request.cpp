@@ -9,8 +9,9 @@
 
 #include "encoding/text.hpp"
 #include "encoding/typed_value.hpp"
-#include "flotilla/detail/reading.hpp"
+#include "flotilla/detail/catalog_view.hpp"
 #include "flotilla/detail/row_writer.hpp"
+#include "flotilla/detail/running_query.hpp"
 #include "flotilla/model/recorded.hpp"
 #include "flotilla/sql.hpp"
 
@@ -80,7 +81,7 @@ std::span<const KnownField> fields_for_read(JsonView object) {
 }
 
 void require(const Place& place, const model::Permission& wanted) {
-  const detail::Reading::Unnoticed unnoticed(place.txn);
+  const detail::UnnoticedReads unnoticed(place.txn);
   place.caller.check(place.txn, wanted).map([] { return true; }).value();
 }
 
@@ -145,7 +146,7 @@ class JsonTable {
  private:
   static model::RecordedTable recorded(const Place& place, const std::string& name) {
     require(place, {model::Permission::Kind::read, name});
-    detail::Reading::check_name(place.txn, name).map([] { return true; }).value();
+    detail::CatalogView(place.txn).check_name(name).map([] { return true; }).value();
     const auto declared = place.member.program.tables.find(name);
     if (declared == place.member.program.tables.end() || declared->second->formats.empty()) {
       refuse(fmt::format("a transaction uses only declared tables, but {} is none. GET /schema lists them",

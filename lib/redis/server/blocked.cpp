@@ -39,7 +39,7 @@ std::optional<Bytes> look_into(DB& db, unsigned database, std::optional<detail::
 
 /// Returns the reply of look_into() once its state is confirmed, or else an error.
 asio::awaitable<Bytes> once_confirmed(DB& db, std::optional<detail::SeenState> seen, Bytes reply) {
-  if (!seen || detail::is_confirmed(db, *seen)) co_return reply;
+  if (!seen || detail::Host(db).is_confirmed(*seen)) co_return reply;
   const Result<void> confirmed = co_await async_confirmed(db, *seen);
   co_return confirmed ? std::move(reply) : error_reply(text_of(confirmed.error()));
 }

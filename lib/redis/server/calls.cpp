@@ -68,7 +68,7 @@ asio::awaitable<Result<void>> async_barrier(SharedCalls& calls, const asio::any_
 asio::awaitable<Result<void>> async_confirmed(DB& db, detail::SeenState seen) {
   return detail::initiate<Result<void>>(
       [&db, seen](auto done) {
-        detail::when_confirmed(db, seen, [done](Result<void> result) { done(std::move(result)); });
+        detail::Host(db).when_confirmed(seen, [done](Result<void> result) { done(std::move(result)); });
       },
       asio::use_awaitable);
 }

@@ -4,7 +4,7 @@
 #include <stdexcept>
 #include <utility>
 
-#include "flotilla/detail/member_query.hpp"
+#include "flotilla/detail/host.hpp"
 #include "flotilla/encoding.hpp"
 #include "redis/resp/writer.hpp"
 
@@ -24,7 +24,7 @@ Channel::Kind kind_of_name(std::string_view name) {
 Peers::Peers(DB& db, Channels& channels)
     : db_(db),
       channels_(channels),
-      offer_(detail::offer_query(db, peers_query, [this](const ReadTxn&, const Args& question) {
+      offer_(detail::Host(db).offer_query(peers_query, [this](const ReadTxn&, const Args& question) {
         return Result<Bytes>(encode_value(answer(question)));
       })) {}
 

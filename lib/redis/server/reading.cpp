@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "flotilla/detail/long_jobs.hpp"
+#include "flotilla/detail/host.hpp"
 #include "redis/resp/limit.hpp"
 #include "redis/table/scripts.hpp"
 
@@ -76,8 +76,8 @@ void begin_read(DB& db, const std::shared_ptr<LongRead>& read, const std::weak_p
     read->is_done = true;
     wake();
   };
-  detail::run_long_read(
-      db, [read, &db, wanted] { read->result = read->run(db, wanted); }, done, [wanted] { return wanted.expired(); });
+  detail::Host(db).run_long_read([read, &db, wanted] { read->result = read->run(db, wanted); }, done,
+                                 [wanted] { return wanted.expired(); });
 }
 
 }  // namespace

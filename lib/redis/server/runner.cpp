@@ -119,7 +119,7 @@ asio::awaitable<void> Runner::run_reads(std::size_t first, std::size_t last, boo
 
 bool Runner::must_hold(const detail::SeenState& seen) const {
   return group_.reads() && server_.options.reads == Consistency::linearizable &&
-         !detail::is_confirmed(server_.db, seen);
+         !detail::Host(server_.db).is_confirmed(seen);
 }
 
 void Runner::finish_read(std::optional<HeldReplies>& held, std::size_t position, Clock::duration time,

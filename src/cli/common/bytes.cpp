@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "base/command_label.hpp"
 #include "base/printable.hpp"
 #include "cli/common/report.hpp"
+#include "commands/command_label.hpp"
 #include "flotilla/call_json.hpp"
 
 namespace flotilla::cli {

@@ -11,7 +11,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "base/declarations.hpp"
+#include "commands/declarations.hpp"
 #include "encoding/typed_json.hpp"
 #include "state/values/stored_schema.hpp"
 

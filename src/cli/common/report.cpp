@@ -6,7 +6,7 @@
 #include "base/printable.hpp"
 #include "cli/common/bytes.hpp"
 #include "flotilla/call_json.hpp"
-#include "state/migration/plan.hpp"
+#include "schema/migration/plan.hpp"
 
 namespace flotilla::cli {
 namespace {

@@ -12,8 +12,8 @@
 #include "cli/offline/named_archive.hpp"
 #include "flotilla/replay.hpp"
 #include "repair/history.hpp"
+#include "schema/migration/steps.hpp"
 #include "state/earlier/rules.hpp"
-#include "state/migration/steps.hpp"
 #include "state/values/payload.hpp"
 
 namespace flotilla::cli {

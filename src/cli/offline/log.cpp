@@ -4,7 +4,6 @@
 
 #include <fmt/format.h>
 
-#include "base/command_label.hpp"
 #include "base/printable.hpp"
 #include "cli/common/bytes.hpp"
 #include "cli/common/connection.hpp"
@@ -16,9 +15,10 @@
 #include "cli/offline/archive_reader.hpp"
 #include "cli/offline/named_archive.hpp"
 #include "cli/offline/redis_entry.hpp"
+#include "commands/command_label.hpp"
 #include "repair/history.hpp"
+#include "schema/migration/steps.hpp"
 #include "state/earlier/rules.hpp"
-#include "state/migration/steps.hpp"
 #include "state/values/payload.hpp"
 
 namespace flotilla::cli {

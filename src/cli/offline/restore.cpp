@@ -2,7 +2,6 @@
 
 #include <chrono>
 
-#include "base/command_label.hpp"
 #include "cli/common/pipes.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/values.hpp"
@@ -11,6 +10,7 @@
 #include "cli/offline/backup_cluster.hpp"
 #include "cli/offline/named_archive.hpp"
 #include "cli/offline/revived_tokens.hpp"
+#include "commands/command_label.hpp"
 #include "flotilla/detail/redis_time.hpp"
 #include "repair/test_copy.hpp"
 #include "repair/time_reset.hpp"

@@ -9,9 +9,9 @@
 #include "cli/common/verb.hpp"
 #include "cli/offline/archive_reader.hpp"
 #include "datadir/layout.hpp"
+#include "engine/lmdb/checkpoint.hpp"
 #include "state/access/sign_in_rows.hpp"
 #include "state/copies/stored_tree.hpp"
-#include "state/lmdb/checkpoint.hpp"
 
 namespace flotilla::cli {
 namespace {

@@ -9,7 +9,7 @@
 #include "flotilla/model/corrections.hpp"
 #include "flotilla/model/functions.hpp"
 #include "flotilla/model/recorded.hpp"
-#include "state/tables/correction_types.hpp"
+#include "schema/tables/correction_types.hpp"
 
 namespace flotilla::cli {
 namespace {

@@ -1,4 +1,4 @@
-// The part of RowLoader for rows that refer to each other in a cycle. state/tables/staged_import.hpp has the protocol.
+// The part of RowLoader for rows that refer to each other in a cycle. schema/tables/staged_import.hpp has the protocol.
 //
 // Only the members can tell what a row refers to. So the loader tries a window of rows. If that ends inside of a
 // cycle, it stores the rows before the cycle. If there are none, it doubles the window.
@@ -8,7 +8,7 @@
 
 #include "cli/rows/loader.hpp"
 #include "flotilla/model/import.hpp"
-#include "state/tables/staged_import.hpp"
+#include "schema/tables/staged_import.hpp"
 
 namespace flotilla::cli {
 

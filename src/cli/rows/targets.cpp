@@ -9,7 +9,7 @@
 #include "encoding/typed_json.hpp"
 #include "flotilla/model/corrections.hpp"
 #include "flotilla/model/import.hpp"
-#include "state/tables/sequence.hpp"
+#include "schema/tables/sequence.hpp"
 
 namespace flotilla::cli {
 

@@ -8,7 +8,7 @@
 #include "client/protocol.hpp"
 #include "db/db_impl.hpp"
 #include "db/tokens/client_permissions.hpp"
-#include "state/lmdb/read_ahead.hpp"
+#include "engine/lmdb/read_ahead.hpp"
 
 namespace flotilla::db {
 namespace {

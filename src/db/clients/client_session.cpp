@@ -21,13 +21,13 @@
 #include "db/clients/client_relay.hpp"
 #include "db/db_impl.hpp"
 #include "db/tokens/client_permissions.hpp"
-#include "flotilla/detail/reading.hpp"
+#include "engine/lmdb/read_ahead.hpp"
+#include "flotilla/detail/catalog_view.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/model/consumers.hpp"
 #include "flotilla/model/recorded.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "services/change.hpp"
-#include "state/lmdb/read_ahead.hpp"
 #include "state/txn/read_value.hpp"
 #include "state/txn/verification.hpp"
 
@@ -321,7 +321,7 @@ Result<std::string> ClientSession::list_tables(DigestAt& seen, std::optional<Tab
 Result<std::string> ClientSession::list_schema(std::string_view only, DigestAt& seen) {
   const auto txn = read_as(db_, caller_, {only.empty() ? Right::nothing : Right::read, only}, &seen);
   if (!txn) return fail(txn.error());
-  if (auto named = detail::Reading::check_name(*txn, only); !named) return fail(named.error());
+  if (auto named = detail::CatalogView(*txn).check_name(only); !named) return fail(named.error());
   const std::vector<std::string> all = detail::SchemaRows::of(*txn, only);
   std::vector<std::string> rows;
   for (std::size_t at = 0; at < all.size(); at += 2) {

@@ -9,8 +9,8 @@
 
 #include <fmt/format.h>
 
-#include "base/command_label.hpp"
 #include "client/internal_calls.hpp"
+#include "commands/command_label.hpp"
 #include "db/consumers/event_pages.hpp"
 #include "db/consumers/event_reads.hpp"
 #include "db/db_impl.hpp"

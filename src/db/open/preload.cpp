@@ -6,7 +6,7 @@
 #include <system_error>
 
 #include "datadir/layout.hpp"
-#include "state/lmdb/read_ahead.hpp"
+#include "engine/lmdb/read_ahead.hpp"
 
 namespace flotilla::db {
 

@@ -11,14 +11,14 @@
 #include "encoding/error_text.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "flotilla/detail/open_table.hpp"
-#include "flotilla/detail/reading.hpp"
+#include "flotilla/detail/running_query.hpp"
 #include "flotilla/detail/type_tree.hpp"
 #include "flotilla/model/tokens.hpp"
+#include "schema/declared/declared.hpp"
+#include "schema/declared/schema_access.hpp"
+#include "schema/tables/commit.hpp"
+#include "schema/tables/read_checks.hpp"
 #include "state/access/sign_in_rows.hpp"
-#include "state/schema/declared.hpp"
-#include "state/schema/schema_access.hpp"
-#include "state/tables/commit.hpp"
-#include "state/tables/read_checks.hpp"
 #include "state/txn/query_scope.hpp"
 #include "state/values/row_errors.hpp"
 #include "state/values/shape.hpp"
@@ -85,7 +85,7 @@ struct Attempt::Parts {
   Result<void> permit(model::Permission::Kind kind, std::string_view table = {}) const {
     if (caller.name().empty()) return {};
     if (auto refused = state::refuse_transaction(caller.name())) return fail(std::move(*refused));
-    const Reading::Unnoticed unnoticed(txn);
+    const UnnoticedReads unnoticed(txn);
     return caller.check(txn, {kind, table});
   }
 

@@ -6,8 +6,8 @@
 
 #include "db/db_impl.hpp"
 #include "flotilla/encoding.hpp"
+#include "schema/tables/correction_types.hpp"
 #include "state/apply/timer_admin.hpp"
-#include "state/tables/correction_types.hpp"
 
 namespace flotilla::db {
 

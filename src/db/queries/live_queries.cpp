@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "base/assert.hpp"
-#include "base/command_label.hpp"
 #include "base/fork.hpp"
 #include "client/answer_slot.hpp"
+#include "commands/command_label.hpp"
 #include "db/db_impl.hpp"
 #include "db/queries/run_pacing.hpp"
 #include "db/tokens/callers.hpp"

@@ -1,4 +1,4 @@
-// Queries that a service adds to a running member with offer_query(). See flotilla/detail/member_query.hpp.
+// Queries that a service adds to a running member with offer_query(). See flotilla/detail/host.hpp.
 #pragma once
 
 #include <map>

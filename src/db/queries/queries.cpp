@@ -5,13 +5,13 @@
 
 #include <fmt/format.h>
 
-#include "base/command_label.hpp"
 #include "base/printable.hpp"
+#include "commands/command_label.hpp"
 #include "db/db_impl.hpp"
 #include "db/queries/built_in_queries.hpp"
 #include "db/tokens/callers.hpp"
 #include "flotilla/detail/cause.hpp"
-#include "flotilla/detail/member_query.hpp"
+#include "flotilla/detail/host.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "flotilla/selection.hpp"
 #include "net/port/stream_gate.hpp"
@@ -274,6 +274,11 @@ Result<model::Functions> Queries::describe(const model::Caller& caller) {
 
 }  // namespace flotilla::db
 
-std::shared_ptr<void> flotilla::detail::offer_query(DB& db, const std::string& name, model::QueryFn run) {
-  return DbAccess::impl_of(db)->queries().offered().add(name, std::move(run));
+namespace flotilla {
+
+Result<model::Functions> model::functions_of(DB& db, const model::Caller& caller) {
+  detail::DbImpl* const impl = detail::DbAccess::impl_of(db);
+  return impl != nullptr ? impl->queries().describe(caller) : fail(detail::DbAccess::moved_from());
 }
+
+}  // namespace flotilla

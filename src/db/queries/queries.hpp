@@ -13,7 +13,7 @@
 #include "db/queries/offered_queries.hpp"
 #include "db/threads/job_queue.hpp"
 #include "flotilla/detail/declaration.hpp"
-#include "flotilla/detail/long_jobs.hpp"
+#include "flotilla/detail/host.hpp"
 #include "flotilla/model/functions.hpp"
 #include "state/apply/call_stats.hpp"
 #include "state/values/read_set.hpp"
@@ -45,7 +45,7 @@ class Queries {
   /// Waits until the member is as current as the options demand, and runs the query on this thread.
   Result<Answer> run(std::string_view name, const std::vector<Bytes>& args, const model::QueryOptions& options,
                      const detail::Abandoned& abandoned = {});
-  /// See detail::query_confirmed().
+  /// See detail::Host::query_confirmed().
   Result<Answer> run_confirmed(std::string_view name, const std::vector<Bytes>& args, const model::Caller& caller,
                                const detail::Abandoned& abandoned);
   /// Like run(), but returns at once. The query runs on a thread of the pool.

@@ -7,13 +7,13 @@
 
 #include <fmt/format.h>
 
-#include "base/command_label.hpp"
 #include "base/printable.hpp"
+#include "commands/command_label.hpp"
 #include "db/db_impl.hpp"
 #include "flotilla/detail/attempt.hpp"
 #include "flotilla/model/errors.hpp"
 #include "net/port/stream_gate.hpp"
-#include "state/schema/schema_access.hpp"
+#include "schema/declared/schema_access.hpp"
 
 namespace flotilla::detail {
 namespace {

@@ -15,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-#include "flotilla/detail/long_jobs.hpp"
+#include "flotilla/detail/host.hpp"
 #include "flotilla/detail/thread.hpp"
 
 namespace flotilla::db {

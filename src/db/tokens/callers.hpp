@@ -33,7 +33,7 @@ struct Callers {
     if (!caller.token_) return {};
     return {caller.token_->name, caller.token_->id, caller.token_->secret};
   }
-  /// flotilla/detail/end_users.hpp describes these two.
+  /// flotilla/detail/host.hpp describes these two.
   static bool is_end_user(const model::Caller& caller);
   static model::Caller through_application(const model::Caller& caller);
   /// Returns the caller's token, if it is valid. Fails with no_leader if this member cannot tell whether it has expired.

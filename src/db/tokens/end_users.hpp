@@ -1,4 +1,4 @@
-// What a member shows to end users, and what it accepts from them: see flotilla/detail/end_users.hpp.
+// What a member shows to end users, and what it accepts from them: see flotilla/detail/host.hpp.
 #pragma once
 
 #include <atomic>
@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "flotilla/detail/end_users.hpp"
+#include "flotilla/detail/host.hpp"
 #include "flotilla/detail/type_tree.hpp"
 
 namespace flotilla::db {

@@ -19,7 +19,7 @@ constexpr std::size_t expiring_tokens_max = 20;
 // This avoids a ReadTxn, which would make a follower believe that the application reads from it.
 std::vector<Status::ExpiringToken> find_expiring_tokens(const state::Store& store, LogTime now) {
   std::vector<Status::ExpiringToken> found;
-  const auto database = store.fenced() ? nullptr : store.database();
+  const auto database = store.fenced() ? nullptr : store.databases().get();
   if (!database) return found;
   const auto catalog = database->catalog();
   const auto table = catalog->find(state::tokens_table);

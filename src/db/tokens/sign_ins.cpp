@@ -8,10 +8,10 @@
 #include <fmt/format.h>
 
 #include "base/codec.hpp"
-#include "base/declarations.hpp"
 #include "base/printable.hpp"
 #include "client/issuer_rights.hpp"
 #include "client/token_text.hpp"
+#include "commands/declarations.hpp"
 #include "db/tokens/callers.hpp"
 #include "flotilla/client.hpp"
 #include "flotilla/detail/sha.hpp"

@@ -6,9 +6,9 @@
 
 #include <fmt/format.h>
 
-#include "base/command_label.hpp"
-#include "base/declarations.hpp"
 #include "client/token_text.hpp"
+#include "commands/command_label.hpp"
+#include "commands/declarations.hpp"
 #include "flotilla/client.hpp"
 #include "flotilla/detail/sha.hpp"
 #include "flotilla/encoding.hpp"

@@ -126,7 +126,7 @@ void Applier::fence(Errc why, std::uint64_t installed, bool outvoted) {
     if (installed_ != installed) return;
     paused_ = true;
     store_.fence(why);
-    if (outvoted) store_.record_divergence();
+    if (outvoted) store_.disk().record_divergence();
   });
 }
 
@@ -191,7 +191,9 @@ void Applier::hold(std::vector<state::Outcome>& outcomes, Report& progress) {
 }
 
 void Applier::end_calls(Duration now, Report& progress, bool continues_with_loop) {
-  const auto is_released = [through = store_.votes().released()](const auto& one) { return one.index <= through; };
+  const auto is_released = [through = store_.machine().votes().released()](const auto& one) {
+    return one.index <= through;
+  };
   const auto end = std::ranges::partition_point(unreleased_, is_released);
   std::span<state::Outcome> untold(unreleased_.begin(), end);
   // Callers may issue their next call immediately. The loop is woken only after a group of them, so one turn serves many
@@ -211,7 +213,7 @@ void Applier::end_calls(Duration now, Report& progress, bool continues_with_loop
 
 void Applier::release() {
   FLOTILLA_ASSERT_ON(loop_);
-  const bool holds_changes = store_.feed().recording() && store_.votes().waits();
+  const bool holds_changes = store_.feed().recording() && store_.machine().votes().waits();
   if ((!holds_outcomes_ && !holds_changes) || releasing_.exchange(true)) return;
   executor_.post([this] {
     releasing_ = false;
@@ -250,7 +252,7 @@ void Applier::show() {
 
 /// Completes the call if this process still waits for it.
 void Applier::end_call(state::Outcome& outcome, Duration now, Report& progress) {
-  if (store_.votes().take_disputed_result(outcome.index) && outcome.result) {
+  if (store_.machine().votes().take_disputed_result(outcome.index) && outcome.result) {
     outcome.result =
         fail(Errc::already_applied,
              "the command took effect, but the members have computed different results for it, and that of "
@@ -304,11 +306,12 @@ Result<Applier::Report> Applier::install_now(state::Directory& directory, const 
     // Nothing more is written after a failed sync (docs/design.md, "The log is LMDB's write-ahead log").
     if (!staged) half_way = staged.error() != Errc::disk_full;
     if (!staged) return fail(staged.error());
-    const auto installed = store_.install(staged->path, [&] {
+    const auto publish = [&] {
       auto published = directory.publish(*staged);
       half_way = !published && published.error() != Errc::disk_full;
       return published;
-    });
+    };
+    const auto installed = store_.install(staged->path, publish, events_.check_snapshot);
     if (!installed && !half_way) state::Directory::discard(staged->path, directory.files());
     if (!installed) return fail(installed.error());
     fenced == Errc::diverged ? directory.quarantine_replaced() : directory.remove_replaced();
@@ -326,7 +329,7 @@ Result<Applier::Report> Applier::install_now(state::Directory& directory, const 
   progress_.digest = store_.applied().digest;
   Report progress = progress_;
   // The snapshot includes entries that this member never applied. The session table has the results of their calls.
-  auto remembered = store_.remembered(calls_.session());
+  auto remembered = store_.machine().remembered(calls_.session());
   if (!remembered) return progress;
   progress.session_outcomes.emplace_back(Bytes());
   hold(*remembered, progress);

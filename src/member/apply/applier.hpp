@@ -51,6 +51,8 @@ class Applier {
     std::function<bool()> hold_back;
     /// Runs on the apply executor after each batch, before a caller gets its result. May be empty.
     std::function<Result<void>(Term, const DigestAt&)> note;
+    /// Runs on the apply executor before a snapshot replaces the database. May be empty.
+    state::Store::Check check_snapshot;
   };
   Applier(Loop& loop, Executor& executor, state::Store& store, Calls& calls, const Options& options, Events events);
 

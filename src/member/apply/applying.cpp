@@ -7,8 +7,11 @@ namespace flotilla::member {
 
 namespace {
 
-Applier::Events with_note_in_log(log::Log& log, Applier::Events events) {
-  events.note = [&log](Term term, const DigestAt& mark) { return log.note_applied(term, mark); };
+Applier::Events completed(const datadir::DataDir& data_dir, Applier::Events events) {
+  events.check_snapshot = [&program = data_dir.program()](const state::Store& received) {
+    return program.check_snapshot(received);
+  };
+  events.note = [&log = data_dir.log()](Term term, const DigestAt& mark) { return log.note_applied(term, mark); };
   return events;
 }
 
@@ -21,7 +24,7 @@ Applying::Applying(const Context& context, Driver& driver, Calls& calls, Applier
       confirming_(context, driver, agreement_),
       slow_command_(context.options.log_sink),
       applier_(context.platform.loop, context.platform.apply, context.data_dir.store(), calls, context.options,
-               with_note_in_log(context.data_dir.log(), std::move(events))),
+               completed(context.data_dir, std::move(events))),
       // The queue's timer calls this. It holds entries back only while no caller is waiting for them.
       queue_(context.platform.loop, applier_, context.options, [this] { queue_.pass_on(last_runnable(), false); }) {}
 
@@ -35,7 +38,7 @@ Index Applying::last_runnable() const {
 void Applying::end_turn(bool is_waiting) {
   state::Store& store = context_.data_dir.store();
   confirming_.end_turn(is_waiting || store.feed().recording());
-  if (const Index released = store.votes().released(); std::exchange(released_, released) != released)
+  if (const Index released = store.machine().votes().released(); std::exchange(released_, released) != released)
     applier_.release();
   // Callers on other members wait for the votes of this one.
   const raft::Core& core = driver_.core();
@@ -55,8 +58,8 @@ void Applying::tick() {
   state::Store& store = context_.data_dir.store();
   agreement_.tick();
   confirming_.tick();
-  queue_.tick(store.reads(), core.role() != Role::follower || store.feed().recording());
-  slow_command_.tick(context_.platform.loop.now(), store.running());
+  queue_.tick(store.databases().reads(), core.role() != Role::follower || store.feed().recording());
+  slow_command_.tick(context_.platform.loop.now(), store.machine().running());
   slow_command_.track_backlog(core.commit_index(), store.applied_index());
 }
 

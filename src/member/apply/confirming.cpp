@@ -29,7 +29,8 @@ Confirming::Confirming(const Context& context, Driver& driver, Agreement& agreem
       driver_(driver),
       agreement_(agreement),
       decisions_(driver.core()),
-      tally_(context.platform.loop, driver.core(), context.data_dir.store().votes(), decisions_, context.options) {}
+      tally_(context.platform.loop, driver.core(), context.data_dir.store().machine().votes(), decisions_,
+             context.options) {}
 
 std::vector<state::Decision> Confirming::committed(std::span<const raft::Entry> entries) {
   auto found = decisions_.committed(entries);
@@ -46,7 +47,7 @@ void Confirming::connected(NodeId member) {
 void Confirming::heard(NodeId member, const services::VoteReport& report) {
   if (report.standing.decision > decisions_.epoch()) {
     const Index applied = context_.data_dir.store().applied_index();  // read first, so that the row is not older
-    decisions_.update(context_.data_dir.store().nodes()->decided.get());
+    decisions_.update(context_.data_dir.store().machine().nodes()->decided.get());
     if (report.standing.decision <= applied) decisions_.missed(report.standing.decision);
   }
   tally_.heard(member, report);
@@ -54,7 +55,7 @@ void Confirming::heard(NodeId member, const services::VoteReport& report) {
 }
 
 void Confirming::count() {
-  decisions_.update(context_.data_dir.store().nodes()->decided.get());
+  decisions_.update(context_.data_dir.store().machine().nodes()->decided.get());
   tally_.count();
   driver_.core().settle_configuration(tally_.settled_configuration());
 }
@@ -65,7 +66,7 @@ void Confirming::send(bool is_tick) {
 }
 
 void Confirming::end_turn(bool is_waiting) {
-  if (is_waiting && context_.data_dir.store().votes().waits()) waited_at_ = context_.platform.loop.now();
+  if (is_waiting && context_.data_dir.store().machine().votes().waits()) waited_at_ = context_.platform.loop.now();
   count();
   send(false);
 }
@@ -162,7 +163,7 @@ bool Confirming::is_decidable(Index entry) const {
 
 std::optional<Error> Confirming::find_obstacle() {
   const raft::Core& core = driver_.core();
-  const bool waits = context_.data_dir.store().votes().waits();
+  const bool waits = context_.data_dir.store().machine().votes().waits();
   if (tally_.overruled_at()) {
     return Error(Errc::diverged,
                  fmt::format("the other members have settled {} in another way than this one, which therefore waits "
@@ -250,7 +251,7 @@ void Confirming::report(Status& status) const {
   status.unconfirmed = obstacle_;
   status.abstains = tally_.abstains() || tally_.overruled_at();
   status.decision.clear();
-  const auto nodes = context_.data_dir.store().nodes();
+  const auto nodes = context_.data_dir.store().machine().nodes();
   if (nodes->decided == nullptr) return;
   const state::Decision& newest = nodes->decided->newest;
   if (context_.platform.wall_clock() < newest.time + static_cast<std::uint64_t>(decision_shown_for.count()))

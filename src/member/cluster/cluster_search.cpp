@@ -5,9 +5,9 @@
 
 #include <fmt/ranges.h>
 
-#include "base/command_label.hpp"
 #include "base/crc32c.hpp"
 #include "base/log_sink.hpp"
+#include "commands/command_label.hpp"
 #include "datadir/plan.hpp"
 #include "member/driver/context.hpp"
 
@@ -184,7 +184,7 @@ void ClusterSearch::bootstrap(raft::Configuration configuration, std::string_vie
   log_line(context_.options.log_sink, LogLevel::info, "forming the new cluster {}: {}",
            context_.identity.cluster_id.text(), why);
   // This entry takes no time from the clock, because that has not been compared with the others yet.
-  driver_.core().bootstrap(std::move(configuration), context_.data_dir.store().applied_time());
+  driver_.core().bootstrap(std::move(configuration), context_.data_dir.store().machine().applied_time());
   ticks_without_leader_ = 0;
   driver_.core().campaign();
   driver_.schedule();
@@ -194,7 +194,7 @@ Presence ClusterSearch::presence() const {
   const raft::Core& core = driver_.core();
   const MemberInfo* leader = find_leader(core);
   std::string commands;
-  for (const std::string& label : context_.data_dir.store().command_labels()) commands.append(label).push_back('\0');
+  for (const std::string& label : context_.data_dir.program().command_labels()) commands.append(label).push_back('\0');
   return {.id = core.id(),
           .cluster_id = is_restored() ? ClusterId{context_.identity.cluster_id.high, 0} : context_.identity.cluster_id,
           .holds_entries = core.holds_entries() || is_restored(),

@@ -26,14 +26,14 @@ std::optional<Error> Runs::refuse(const net::Hello& member) const {
     const auto newest = runs.find(member.node_id);
     return newest != runs.end() && !services::follows(member, newest->second);
   };
-  if (!is_older(store_.nodes()->runs) && !is_older(logged_)) return std::nullopt;
+  if (!is_older(store_.machine().nodes()->runs) && !is_older(logged_)) return std::nullopt;
   return Error(Errc::rolled_back,
                fmt::format("the cluster has recorded a start of member {:016x} that is missing in this directory",
                            member.node_id.value));
 }
 
 bool Runs::has_news() {
-  auto nodes = store_.nodes();
+  auto nodes = store_.machine().nodes();
   return std::exchange(seen_, nodes) != nodes;
 }
 

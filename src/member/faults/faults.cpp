@@ -45,7 +45,7 @@ void Faults::start() {
   // No link is up yet, so the other members learn of the fence as soon as they connect.
   if (context_.peers.consensus) context_.peers.consensus->tell_condition(std::nullopt, healing_.reason().has_value());
   parts_.reporting.announcer().diverged(diverged());
-  if (context_.data_dir.store().pass().is_pending) driver_.core().set_reluctant(true);
+  if (context_.data_dir.program().pass().is_pending) driver_.core().set_reluctant(true);
   verify_rows(context_, [this](const Result<void>& fits) { verified(fits); });
 }
 
@@ -53,14 +53,14 @@ void Faults::verified(const Result<void>& fits) {
   if (has_stopped()) return;
   if (!fits) return fail_stop(fits.error());
   parts_.requests.register_session();
-  if (!context_.data_dir.store().pass().is_pending.exchange(false)) return;
+  if (!context_.data_dir.program().pass().is_pending.exchange(false)) return;
   driver_.core().set_reluctant(healing_.reason().has_value());
   driver_.schedule();
 }
 
 void Faults::stop() {
   healing_.stop();
-  state::PassProgress& pass = context_.data_dir.store().pass();
+  state::PassProgress& pass = context_.data_dir.program().pass();
   pass.is_cancelled = pass.is_pending.load();
 }
 

@@ -93,13 +93,13 @@ void Healing::verify_if_contested() {
 
 void Healing::tick() {
   FLOTILLA_ASSERT_ON(parts_.loop);
-  if (const auto damage = parts_.store.damage()) replace_damaged(*damage);
+  if (const auto damage = parts_.store.disk().damage()) replace_damaged(*damage);
   verify_if_contested();
   // While a snapshot is installed, the database in use may no longer be the one that differs.
   const auto difference =
       reason_ || parts_.snapshots.is_installing() ? std::nullopt : parts_.agreement.own_difference();
   if (difference && !parts_.tally.outranks_majority_at(difference->differs)) {
-    parts_.store.record_divergence();  // at once, because a command may keep the apply executor busy
+    parts_.store.disk().record_divergence();  // at once, because a command may keep the apply executor busy
     begin(*parts_.agreement.differences(), difference->differs, true);
   }
   if (reason_ || parts_.tally.overruled_at()) return replace_database();
@@ -138,7 +138,7 @@ void Healing::replace_database() {
 
 std::optional<Error> Healing::trouble() const {
   if (!reason_) return damage_;
-  return parts_.store.damage() ? Error(Errc::damaged, reason_->message(), *reason_) : *reason_;
+  return parts_.store.disk().damage() ? Error(Errc::damaged, reason_->message(), *reason_) : *reason_;
 }
 
 bool Healing::needs_log() const {

@@ -36,7 +36,7 @@ Index Skipping::last_vote() {
 void Skipping::decided(const state::Decision& decision) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   if (decision.skipped.empty()) return;
-  const auto running = context_.data_dir.store().running();
+  const auto running = context_.data_dir.store().machine().running();
   const bool fails = decision.kind == state::Decision::Kind::fail;
   const bool is_running = running && running->index == decision.entry;
   if ((!fails || is_running) && !applying_.tally().abstains()) unwanted_ = decision.skipped.front();
@@ -98,13 +98,13 @@ void Skipping::record_skips() {
   compaction_.abort(Error(Errc::stopped, "an entry was skipped meanwhile"));  // its copy would run the entry
   context_.platform.apply.post([this, ids = unrecorded_] {
     state::Store& store = context_.data_dir.store();
-    state::SkippedEntries all = store.safeguards().skipped;
+    state::SkippedEntries all = store.machine().safeguards().skipped;
     // If this member has run an entry, it needs the data of another one instead.
     std::ranges::copy_if(ids, std::inserter(all, all.end()),
                          [&](const state::EntryId& id) { return id.index > store.applied().index; });
-    const bool is_written = all == store.safeguards().skipped ||
+    const bool is_written = all == store.machine().safeguards().skipped ||
                             datadir::write_skipped(context_.data_dir.files(), context_.options.data_dir, all);
-    if (is_written) store.safeguards().skipped = std::move(all);
+    if (is_written) store.machine().safeguards().skipped = std::move(all);
     context_.platform.loop.post([this, ids, is_written] {
       is_recording_skips_ = false;
       if (!is_written || driver_.has_stopped()) return;

@@ -15,13 +15,13 @@ namespace flotilla::member {
 
 /// Runs `done` on the loop, at once if there is nothing to check. Thread: loop.
 inline void verify_rows(const Context& context, std::function<void(const Result<void>&)> done) {
-  state::Store& store = context.data_dir.store();
-  if (!store.pass().is_pending) return done({});
+  state::Program& program = context.data_dir.program();
+  if (!program.pass().is_pending) return done({});
   log_line(context.options.log_sink, LogLevel::info,
            "this build is new, so it verifies {} rows before it serves. It already votes and stores entries",
-           store.pass().rows.load());
-  context.platform.apply.post([&store, &loop = context.platform.loop, done = std::move(done)] {
-    loop.post([done, fits = store.verify_rows()] { done(fits); });
+           program.pass().rows.load());
+  context.platform.apply.post([&program, &loop = context.platform.loop, done = std::move(done)] {
+    loop.post([done, fits = program.verify_rows()] { done(fits); });
   });
 }
 

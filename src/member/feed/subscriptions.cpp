@@ -161,7 +161,7 @@ void Subscriptions::show_views() {
 
 /// A view also waits until the other subscribers have heard of its changes, so that none of them is behind a new one.
 bool Subscriptions::may_show(const ReadTxn& view) const {
-  const state::OwnVotes& votes = store_.votes();
+  const state::OwnVotes& votes = store_.machine().votes();
   return !votes.waits() || (view.index() <= position_ &&
                             votes.judge({view.index(), view.digest()}) == state::OwnVotes::Verdict::released);
 }

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "base/command_label.hpp"
+#include "commands/command_label.hpp"
 #include "state/values/digest.hpp"
 
 namespace flotilla::member {

@@ -38,7 +38,7 @@ void AutoMigration::advance(const Leader& leader, const Begin& begin) {
   seen_ = leader;
   seen_applied_ = applied;
 
-  const std::vector<Status::Step> steps = store_.steps();
+  const std::vector<Status::Step> steps = program_.steps();
   is_busy_ = !steps.empty();
   if (steps.empty()) return current_.reset();
   if (!current_ || !is_same_step(current_->step, steps.front())) {
@@ -63,7 +63,7 @@ bool AutoMigration::drive(Current& current, Duration now, Index applied, const B
 
   const state::StepCall call = state::step_call(step, model::MigrateOptions::adaptive);
   const std::vector<std::string_view> args(call.args.begin(), call.args.end());
-  const Result<Index> begun = store_.complete_step(call.command, args).value_or(call).and_then(begin);
+  const Result<Index> begun = program_.complete_step(call.command, args).value_or(call).and_then(begin);
   // In a rolling upgrade, it is normal that the voters refuse.
   if (!begun && begun.error() == Errc::command_failed) warn(current, begun.error().message());
   if (begun) current.begun_by = *begun;

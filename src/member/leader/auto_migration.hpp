@@ -1,6 +1,6 @@
 // Implements Options::auto_migrate on the leader: it begins one migration step after the other, and says when calls should
 // wait for them. Waiting only spares callers an error. What keeps a write from breaking a constraint is
-// state/tables/unenforced.hpp.
+// schema/tables/unenforced.hpp.
 #pragma once
 
 #include <functional>
@@ -9,8 +9,8 @@
 #include "base/executor.hpp"
 #include "flotilla/options.hpp"
 #include "flotilla/status.hpp"
-#include "state/migration/steps.hpp"
-#include "state/store.hpp"
+#include "schema/migration/steps.hpp"
+#include "schema/program.hpp"
 
 namespace flotilla::member {
 
@@ -26,7 +26,8 @@ class AutoMigration {
   /// Appends the entry that begins a step, unless the voters do not allow it.
   using Begin = std::function<Result<Index>(const state::StepCall&)>;
 
-  AutoMigration(const state::Store& store, const LogSink& log_sink) : store_(store), log_sink_(log_sink) {}
+  AutoMigration(const state::Store& store, const state::Program& program, const LogSink& log_sink)
+      : store_(store), program_(program), log_sink_(log_sink) {}
 
   /// Cheap, unless there are steps and entries were applied since the last call.
   void advance(const Leader& leader, const Begin& begin);
@@ -48,6 +49,7 @@ class AutoMigration {
   void warn(Current& current, std::string_view why);
 
   const state::Store& store_;
+  const state::Program& program_;
   const LogSink& log_sink_;
   std::optional<Current> current_;
   Leader seen_{};

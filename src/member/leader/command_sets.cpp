@@ -6,9 +6,9 @@
 
 #include <fmt/format.h>
 
-#include "base/command_label.hpp"
+#include "commands/command_label.hpp"
+#include "schema/migration/steps.hpp"
 #include "state/earlier/sessions.hpp"
-#include "state/migration/steps.hpp"
 
 namespace flotilla::member {
 namespace {

@@ -28,8 +28,8 @@ services::JoinAnswer JoinRequests::answer(const MemberInfo& member, const net::H
   if (core.role() != Role::leader) return refuse(Errc::not_leader, "it does not lead");
   const MemberInfo* known = core.configuration().find(member.id);
   // A member that the leader has never reached may have named a wrong address.
-  const bool has_taken_part =
-      known != nullptr && (known->voter || core.match_index(member.id) || store_.nodes()->runs.contains(member.id));
+  const bool has_taken_part = known != nullptr && (known->voter || core.match_index(member.id) ||
+                                                   store_.machine().nodes()->runs.contains(member.id));
   if (!from.cluster_id && has_taken_part && known->address != member.address) {
     return refuse(Errc::wrong_cluster,
                   "the member with this id is recorded at another address, and only that member can change the record");

@@ -2,11 +2,11 @@
 
 #include <utility>
 
-#include "base/command_label.hpp"
 #include "base/log_sink.hpp"
+#include "commands/command_label.hpp"
 #include "member/driver/context.hpp"
+#include "schema/migration/steps.hpp"
 #include "state/access/sign_in_rows.hpp"
-#include "state/migration/steps.hpp"
 
 namespace flotilla::member {
 
@@ -16,7 +16,7 @@ void Leadership::update_command_sets() {
     command_sets_.inherit(core.unapplied(raft::EntryType::session));
     retired_.clear();
   }
-  command_sets_.update(core.configuration(), parts_.store.nodes());
+  command_sets_.update(core.configuration(), parts_.store.machine().nodes());
 }
 
 std::uint64_t Leadership::begin_appending() {
@@ -86,7 +86,9 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, const SharedBytes&
   const auto version = common ? usable_version(name, *common) : common;
   if (!version) return fail(version.error());
   command_sets_.examine(name, payload);
-  const auto removes = [&] { return parts_.store.removes(name, *version) && !state::is_sign_in_call(payload); };
+  const auto removes = [&] {
+    return parts_.store.commands().removes(name, *version) && !state::is_sign_in_call(payload);
+  };
   if (auto full = parts_.space.refuse(payload.size(), removes, parts_.driver.core())) {
     if (*full == Errc::map_full && parts_.find_larger_map(payload.size()))
       return fail(Errc::proposal_dropped, "the command waits for another leader, whose map may have room for it");
@@ -98,13 +100,13 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, const SharedBytes&
 /// Returns the newest version up to `version` that needs nothing which the stored schema still lacks.
 Result<unsigned> Leadership::usable_version(std::string_view name, unsigned version) const {
   const Index applied = parts_.store.applied_index();  // read first, so that the schema is not older
-  while (const auto need = parts_.store.unmet_need(name, version)) {
+  while (const auto need = parts_.program.unmet_need(name, version)) {
     // The previous leader may have finished the step. The caller tries again.
     const raft::Core& core = parts_.driver.core();
     if (core.role() != Role::leader || applied < core.facts().term_start) return fail(Error(Errc::not_leader));
     // An older version would silently do without the rules that callers have come to rely on.
     const auto schema = parts_.store.schema();
-    const auto used = parts_.store.nodes()->versions;
+    const auto used = parts_.store.machine().nodes()->versions;
     const bool is_established = (schema && schema->notes().retired.contains(*need)) ||
                                 (used && used->contains(name) && used->find(name)->second.version == version);
     version = is_established ? 0 : command_sets_.version_before(name, version);
@@ -215,7 +217,7 @@ std::vector<std::string> Leadership::commands_without_version() {
 std::string Leadership::lacks(NodeId member) const {
   const raft::Configuration& members = parts_.driver.core().configuration();
   if (members.is_voter(member)) return {};
-  const auto nodes = parts_.store.nodes();
+  const auto nodes = parts_.store.machine().nodes();
   return nodes->commands.contains(member) ? lacks_commands(member, members, *nodes).value_or("") : "";
 }
 
@@ -224,7 +226,7 @@ void Leadership::sweep() {
   constexpr std::uint64_t patience_us = 5'000'000;  // commands usually do the work
   raft::Core& core = parts_.driver.core();
   if (core.role() != Role::leader || parts_.store.applied_index() != core.last_index()) return;
-  const std::uint64_t expiry = parts_.store.next_expiry();
+  const std::uint64_t expiry = parts_.store.machine().next_expiry();
   if (expiry == state::no_timer || parts_.space.shortage().disk) return;
   const std::uint64_t now = parts_.timekeeper.log_time();
   if (now < expiry || now - expiry < patience_us) return;

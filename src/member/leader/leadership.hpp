@@ -34,6 +34,7 @@ class Leadership {
     Loop& loop;
     Driver& driver;
     state::Store& store;
+    const state::Program& program;
     Space& space;
     Timekeeper& timekeeper;
     const Agreement& agreement;
@@ -47,7 +48,7 @@ class Leadership {
       : parts_(std::move(parts)),
         options_(options),
         advertised_(advertised),
-        command_sets_(parts_.store.command_labels(), parts_.store.command_shapes()) {}
+        command_sets_(parts_.program.command_labels(), parts_.program.command_shapes()) {}
 
   /// Prepares admit() for calls of this process, and returns the log time for their entries.
   std::uint64_t begin_appending();
@@ -91,7 +92,7 @@ class Leadership {
   CommandSets command_sets_;
   Term term_;                  ///< the last one in which this member has used command_sets_ as the leader
   state::TableParts retired_;  ///< the indexes that it has taken out of use in that term
-  AutoMigration migration_{parts_.store, options_.log_sink};
+  AutoMigration migration_{parts_.store, parts_.program, options_.log_sink};
   SilentVoters silent_voters_;
   Transfers transfers_;
   std::optional<unsigned> asked_ticks_;  ///< see LeaderView

@@ -13,6 +13,7 @@ Leading::Leading(const Context& context, Driver& driver, Applying& applying, con
       leadership_({.loop = context.platform.loop,
                    .driver = driver,
                    .store = context.data_dir.store(),
+                   .program = context.data_dir.program(),
                    .space = space,
                    .timekeeper = timekeeper_,
                    .agreement = applying.agreement(),

@@ -201,7 +201,7 @@ Preparation prepare(const std::vector<MemberInfo>& goal, const LeaderView& view)
     if (!line.voter || (now != nullptr && now->voter)) continue;
     if (!core.caught_up(line.id)) {
       preparation.waits_for = how_far_behind(view, line.id);
-    } else if (auto lacks = lacks_commands(line.id, core.configuration(), *view.store.nodes())) {
+    } else if (auto lacks = lacks_commands(line.id, core.configuration(), *view.store.machine().nodes())) {
       preparation.waits_for = std::move(*lacks);
     } else if (view.agreement != nullptr && view.agreement->needs_repair(line.id)) {
       preparation.waits_for = name_of(line.id) + " has other data than the voters, and must be repaired first";
@@ -351,7 +351,7 @@ std::optional<raft::Configuration> upkeep(const raft::Core& core, const state::S
       return wanted;
     }
     if (!line.joining || !core.caught_up(line.id)) continue;
-    if (lacks_commands(line.id, now, *store.nodes())) continue;
+    if (lacks_commands(line.id, now, *store.machine().nodes())) continue;
     if (agreement != nullptr && agreement->needs_repair(line.id)) continue;
     raft::Configuration wanted = now;
     put(wanted.members, {line.id, line.address, true});

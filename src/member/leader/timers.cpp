@@ -27,7 +27,7 @@ void Timers::advance() {
   FLOTILLA_ASSERT_ON(parts_.loop);
   const raft::Core& core = parts_.driver.core();
   const Index applied = parts_.store.applied_index();
-  const std::uint64_t due = parts_.store.next_timer();  // read last, so that it is not older than `applied`
+  const std::uint64_t due = parts_.store.machine().next_timer();  // read last, so that it is not older than `applied`
   if (due == state::no_timer || core.role() != Role::leader || searching_ || stopped_) return;
   if (core.term() != std::exchange(term_, core.term())) {
     appended_.clear();
@@ -61,12 +61,12 @@ void Timers::advance() {
 }
 
 bool Timers::due_within(Duration span) const {
-  const std::uint64_t first = parts_.store.next_timer();
+  const std::uint64_t first = parts_.store.machine().next_timer();
   return first != state::no_timer && first <= parts_.timekeeper.log_time() + span / std::chrono::microseconds(1);
 }
 
 std::chrono::milliseconds Timers::overdue() const {
-  const std::uint64_t first = parts_.store.next_timer();
+  const std::uint64_t first = parts_.store.machine().next_timer();
   if (first == state::no_timer || parts_.driver.core().role() != Role::leader) return {};
   const std::uint64_t now = parts_.timekeeper.log_time();
   return std::chrono::milliseconds((now - std::min(first, now)) / 1000);

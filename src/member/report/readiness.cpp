@@ -54,7 +54,7 @@ void Readiness::tick() {
 }
 
 std::string Readiness::why_not(const Status& status) const {
-  if (const auto unverified = context_.data_dir.store().unverified()) return unverified->message();
+  if (const auto unverified = context_.data_dir.program().unverified()) return unverified->message();
   if (status.fenced) return status.diverged->message();
   if (status.abstains)
     return status.unconfirmed ? status.unconfirmed->message()

@@ -45,20 +45,20 @@ Status Reporting::status() const {
   // After a snapshot was installed, the database may be ahead of the commit index that the loop has published.
   status.commit_index = std::max(status.commit_index, status.applied_index);
   status.log_bytes = driver_.log_writer().log_bytes();
-  status.state_bytes = store.file_bytes();
-  status.readers = store.readers();
-  status.oldest_reader_age = store.oldest_reader_age();
-  status.pinned_bytes = store.pinned_bytes();
-  status.old_versions = store.old_versions(status.first_index);
-  if (const auto failed = store.failed_timers()) {
+  status.state_bytes = store.disk().file_bytes();
+  status.readers = store.databases().readers();
+  status.oldest_reader_age = store.databases().oldest_reader_age();
+  status.pinned_bytes = store.databases().pinned_bytes();
+  status.old_versions = context_.data_dir.program().old_versions(status.first_index);
+  if (const auto failed = store.machine().failed_timers()) {
     for (const auto& [command, count] : failed->by_command) status.failed_timers.push_back({command, count});
     status.discarded_timers = failed->discarded;
   }
-  status.steps = store.steps();
+  status.steps = context_.data_dir.program().steps();
   // A failed migration step is reported only once a checkpoint includes the failure. An operator may react by starting
   // a corrected program at once, which could not replay the failed entry.
   for (Status::Step& step : status.steps) {
-    if (step.state != Status::Step::State::failed || !store.has_unsaved_failure()) continue;
+    if (step.state != Status::Step::State::failed || !store.disk().has_unsaved_failure()) continue;
     step.state = Status::Step::State::running;
     step.failure.clear();
   }

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "member/leader/membership.hpp"
+#include "schema/migration/steps.hpp"
 #include "services/administration.hpp"
-#include "state/migration/steps.hpp"
 
 namespace flotilla::member {
 
@@ -90,13 +90,14 @@ void Requests::tick(const std::string& why_no_leader, const std::optional<Error>
   reads_.tick(now, leader_known, obstacle, unconfirmed);
   local_reads_.tick(now, leader_known);
   changes_.tick(now, leader_known);
-  if (!parts_.store.pass().is_pending) log_findings();
+  if (!context_.data_dir.program().pass().is_pending) log_findings();
 }
 
 void Requests::register_session() {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   const state::SessionPayload session{context_.identity.node_id, context_.identity.incarnation, parts_.calls.session(),
-                                      parts_.store.command_labels(), parts_.store.command_shapes()};
+                                      context_.data_dir.program().command_labels(),
+                                      context_.data_dir.program().command_shapes()};
   proposals_.add(
       {.sequence = 0, .type = raft::EntryType::session, .payload = SharedBytes(state::encode_session(session))});
   log_findings();  // before any command of this member can use what its start has found to be wrong
@@ -104,7 +105,7 @@ void Requests::register_session() {
 
 void Requests::log_findings() {
   constexpr Duration patience = std::chrono::seconds(5);
-  const std::optional<state::StepCall> call = ended_ ? std::nullopt : parts_.store.unlogged_findings();
+  const std::optional<state::StepCall> call = ended_ ? std::nullopt : context_.data_dir.program().unlogged_findings();
   if (!call || (call->args == sent_findings_ && now() < repeat_findings_at_)) return;
   // The result does not matter, because whatever has not reached the schema by then is sent again.
   sent_findings_ = call->args;

@@ -92,7 +92,7 @@ class Requests {
   /// Tells the other members through the log what this one has found to be wrong with the data.
   void log_findings();
   void end_all(const Error& why);
-  Index released() const { return std::min(parts_.store.votes().released(), parts_.store.applied_index()); }
+  Index released() const { return std::min(parts_.store.machine().votes().released(), parts_.store.applied_index()); }
   void add(Reads::Barrier barrier);
   Changes make_changes();
   void end_late(Inbox::Contents contents);

@@ -32,12 +32,12 @@ Checkpoints::Checkpoints(Loop& loop, Executor& apply, Executor& writer, state::S
       store_(store),
       options_(options),
       events_(std::move(events)),
-      growth_bytes_(growth_allowed(store, options)),
+      growth_bytes_(store.disk().growth_allowed(options)),
       last_at_(loop.now()) {
   // Makes a checkpoint due soon if the start has replayed entries. If each run ended before its first checkpoint, every
   // start would have to replay more.
   if (store.applied_index() > index())
-    log_bytes_ = std::max<std::uint64_t>(options_.checkpoint_log_bytes, 2 * store.buffer_usage().layer_bytes);
+    log_bytes_ = std::max<std::uint64_t>(options_.checkpoint_log_bytes, 2 * store.disk().buffer_usage().layer_bytes);
 }
 
 Checkpoints::~Checkpoints() {
@@ -53,17 +53,17 @@ void Checkpoints::stop(const Error& why) {
 bool Checkpoints::holds_back_apply() const {
   if (*ending_) return false;
   // The limit rises with the progress of the checkpoint, so callers have many short waits instead of a long one.
-  const double times = 2 + store_.checkpoint_progress();
-  const double grown = static_cast<double>(store_.grown_bytes()) - static_cast<double>(flushed_bytes_);
+  const double times = 2 + store_.disk().checkpoint_progress();
+  const double grown = static_cast<double>(store_.disk().grown_bytes()) - static_cast<double>(flushed_bytes_);
   return grown > times * static_cast<double>(growth_bytes_) || is_buffer_ahead();
 }
 
 /// One layer must last until the checkpoint of the previous one is durable, so that a restart replays at most two.
 bool Checkpoints::is_buffer_ahead() const {
-  const state::buffer::Usage usage = store_.buffer_usage();
+  const state::buffer::Usage usage = store_.disk().buffer_usage();
   const double first = first_load_;
   if (first == no_flush) return usage.has_sealed && usage.load >= 1;
-  const double synced = flushes_alone_ ? usage.flush_progress : std::min(1.0, 2 * store_.checkpoint_progress());
+  const double synced = flushes_alone_ ? usage.flush_progress : std::min(1.0, 2 * store_.disk().checkpoint_progress());
   const double progress = (usage.flush_progress + synced) / 2;
   return usage.load >= first + (1 - first) * (0.4 + 0.6 * progress);
 }
@@ -77,7 +77,7 @@ bool Checkpoints::wants_empty_buffer(const state::buffer::Usage& buffer) const {
 /// A flush needs no checkpoint unless it replaces so many pages that one is due. A page may be replaced for one small row.
 bool Checkpoints::may_flush_alone(const state::buffer::Usage& buffer) const {
   constexpr std::uint64_t amplification = 32;
-  return store_.grown_bytes() + amplification * buffer.bytes < growth_bytes_;
+  return store_.disk().grown_bytes() + amplification * buffer.bytes < growth_bytes_;
 }
 
 bool Checkpoints::due() const {
@@ -87,20 +87,21 @@ bool Checkpoints::due() const {
   if (running_ || flushes_alone_ || loop_.now() < not_before_) return false;
   if (store_.applied_index() <= index()) return hastened_;
   // The last checkpoint of a damaged store may still be sound, so age alone does not replace it.
-  const bool is_old = (shortage_ || loop_.now() - last_at_ >= options_.checkpoint_interval) && !store_.damage();
+  const bool is_old = (shortage_ || loop_.now() - last_at_ >= options_.checkpoint_interval) && !store_.disk().damage();
   // The log of a small database stays small, too. But each early flush would waste a part of the write buffer.
-  const state::buffer::Usage buffer = store_.buffer_usage();
+  const state::buffer::Usage buffer = store_.disk().buffer_usage();
   const bool is_log_long = (log_bytes_ >= growth_bytes_ || log_bytes_ >= options_.checkpoint_log_bytes) &&
                            (buffer.bytes == 0 || log_bytes_ >= 2 * buffer.layer_bytes);
-  return hastened_ || is_log_long || !waiting_.empty() || is_old || store_.grown_bytes() >= growth_bytes_ ||
-         buffer.has_sealed || store_.has_unsaved_failure() || (wants_empty_buffer(buffer) && !may_flush_alone(buffer));
+  return hastened_ || is_log_long || !waiting_.empty() || is_old || store_.disk().grown_bytes() >= growth_bytes_ ||
+         buffer.has_sealed || store_.disk().has_unsaved_failure() ||
+         (wants_empty_buffer(buffer) && !may_flush_alone(buffer));
 }
 
 void Checkpoints::tick() {
   FLOTILLA_ASSERT_ON(loop_);
   // It stays as it is during the next attempt, so that commands are not accepted for a moment each time.
   if (!running_) obstacle_ = shortage_ && !store_.fenced() && holds_back_apply() ? shortage_ : std::nullopt;
-  if (!running_ && !waiting_.empty() && store_.damage()) {
+  if (!running_ && !waiting_.empty() && store_.disk().damage()) {
     answer(waiting_.size(),
            fail(Errc::damaged,
                 fmt::format("no checkpoint was taken, because the database is damaged. See {}", damage_page)));
@@ -109,16 +110,16 @@ void Checkpoints::tick() {
     busy_at_ = loop_.now();
   if (due()) return begin();
   const bool may_flush = !running_ && !flushes_alone_ && !store_.fenced() && loop_.now() >= not_before_;
-  if (may_flush && wants_empty_buffer(store_.buffer_usage())) flush_alone();
+  if (may_flush && wants_empty_buffer(store_.disk().buffer_usage())) flush_alone();
   if (!running_ && store_.applied_index() <= index()) answer(waiting_.size(), {});
 }
 
 void Checkpoints::report(Status& status) const {
   FLOTILLA_ASSERT_ON(loop_);
   status.checkpoint_index = index();
-  status.buffered_bytes = store_.buffer_usage().bytes;
+  status.buffered_bytes = store_.disk().buffer_usage().bytes;
   // Without another attempt, nothing would show that the shortage has ended.
-  const bool tries_again = shortage_ && !store_.fenced() && !store_.damage() && store_.applied_index() > index();
+  const bool tries_again = shortage_ && !store_.fenced() && !store_.disk().damage() && store_.applied_index() > index();
   status.cannot_checkpoint = tries_again ? shortage_ : std::nullopt;
 }
 
@@ -144,25 +145,25 @@ void Checkpoints::begin() {
   running_->served = waiting_.size();
   apply_.post([this, running = running_, ending = ending_, needs_pages] {
     if (*ending) return;
-    if (!needs_pages && store_.buffer_usage().bytes > 0) return flush(running);
-    const Result<void> released = needs_pages ? store_.release_pages() : Result<void>();
-    begun(running, released.and_then([this] { return store_.begin_checkpoint(); }));
+    if (!needs_pages && store_.disk().buffer_usage().bytes > 0) return flush(running);
+    const Result<void> released = needs_pages ? store_.disk().release_pages() : Result<void>();
+    begun(running, released.and_then([this] { return store_.disk().begin_checkpoint(); }));
   });
 }
 
 void Checkpoints::flush(const std::shared_ptr<Running>& running) {
-  store_.seal_buffer();
-  first_load_ = std::min(1.0, store_.buffer_usage().load);
+  store_.disk().seal_buffer();
+  first_load_ = std::min(1.0, store_.disk().buffer_usage().load);
   writer_.post([this, running, ending = ending_, &store = store_, &apply = apply_] {
     if (*ending) return;
-    const std::uint64_t before = store.grown_bytes();
-    auto flushed = store.flush();
-    apply.post(
-        [this, running, ending, flushed = std::move(flushed), grown = std::max(before, store.grown_bytes()) - before] {
-          if (*ending) return;
-          flushed_bytes_ = grown;
-          begun(running, flushed.and_then([this] { return store_.begin_flushed_checkpoint(); }));
-        });
+    const std::uint64_t before = store.disk().grown_bytes();
+    auto flushed = store.disk().flush();
+    apply.post([this, running, ending, flushed = std::move(flushed),
+                grown = std::max(before, store.disk().grown_bytes()) - before] {
+      if (*ending) return;
+      flushed_bytes_ = grown;
+      begun(running, flushed.and_then([this] { return store_.disk().begin_flushed_checkpoint(); }));
+    });
   });
 }
 
@@ -171,11 +172,11 @@ void Checkpoints::flush_alone() {
   flushes_alone_ = true;
   apply_.post([this, ending = ending_] {
     if (*ending) return;
-    store_.seal_buffer();
-    first_load_ = std::min(1.0, store_.buffer_usage().load);
+    store_.disk().seal_buffer();
+    first_load_ = std::min(1.0, store_.disk().buffer_usage().load);
     writer_.post([this, ending, &store = store_, &loop = loop_] {
       if (*ending) return;
-      static_cast<void>(store.flush());
+      static_cast<void>(store.disk().flush());
       loop.post([this, ending] {
         if (*ending) return;
         first_load_ = no_flush;
@@ -205,12 +206,12 @@ void Checkpoints::finish(const std::shared_ptr<Running>& running) {
     // The checkpoint leaves half of the disk's time to the syncs of the log. It stops doing so when the database has
     // since grown by half of what makes the next checkpoint due.
     const auto hurry = [&] {
-      return *ending || store.grown_bytes() >= 3 * growth / 2 || store.buffer_usage().load >= 0.25;
+      return *ending || store.disk().grown_bytes() >= 3 * growth / 2 || store.disk().buffer_usage().load >= 0.25;
     };
-    const auto kind = cheaper_kind(running->checkpoint->replaced_bytes(), store.contents_bytes(), growth);
-    const auto result = store.finish_checkpoint(*running->checkpoint, hurry, kind);
+    const auto kind = cheaper_kind(running->checkpoint->replaced_bytes(), store.disk().contents_bytes(), growth);
+    const auto result = store.disk().finish_checkpoint(*running->checkpoint, hurry, kind);
     running->checkpoint.reset();
-    loop.post([this, running, ending, result, next = growth_allowed(store, options)] {
+    loop.post([this, running, ending, result, next = store.disk().growth_allowed(options)] {
       if (!*ending) finished(running, result, next);
     });
   });

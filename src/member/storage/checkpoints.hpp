@@ -62,7 +62,7 @@ class Checkpoints {
 
   /// Index of the last entry in the current checkpoint. The log must keep all entries after it. Always asks the store,
   /// which may already have switched to another database with a checkpoint of its own.
-  Index index() const { return store_.last_checkpoint().index; }
+  Index index() const { return store_.disk().last_checkpoint().index; }
 
  private:
   struct Running {

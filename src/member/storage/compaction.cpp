@@ -93,7 +93,7 @@ void Compaction::begin(Done done) {
   run_ = std::make_shared<Run>();
   run_->done = std::move(done);
   run_->needed = parts_.store.applied_index();
-  run_->redo_hold = parts_.store.hold_redo_log();
+  run_->redo_hold = parts_.store.disk().hold_redo_log();
   run_->made = parts_.directory.compacted(++runs_);
   on(
       parts_.bulk, run_,
@@ -103,10 +103,10 @@ void Compaction::begin(Done done) {
         if (!reserve) return fail(reserve.error());
         // If this frees more than it needs meanwhile, it may use the reserve. On a full disk, it may be the only help.
         // But as long as commands have room, it must not displace records that wait for the archive.
-        const bool displaces_records = *reserve > usual && store.free_disk_bytes() > usual;
-        const bool frees_more = store.file_bytes() > 2 * store.contents_bytes() && !displaces_records;
-        run->uses_reserve = frees_more && store.free_disk_bytes() < store.contents_bytes() + *reserve;
-        return store.compact_to(run->made, frees_more ? 0 : *reserve, [&] { return run->ended.load(); });
+        const bool displaces_records = *reserve > usual && store.disk().free_disk_bytes() > usual;
+        const bool frees_more = store.disk().file_bytes() > 2 * store.disk().contents_bytes() && !displaces_records;
+        run->uses_reserve = frees_more && store.disk().free_disk_bytes() < store.disk().contents_bytes() + *reserve;
+        return store.disk().compact_to(run->made, frees_more ? 0 : *reserve, [&] { return run->ended.load(); });
       },
       [this, run = run_] { open(run); });
 }
@@ -168,8 +168,8 @@ void Compaction::apply(const std::shared_ptr<Run>& run, std::vector<raft::Entry>
         if (!outcomes) return fail(outcomes.error());
         while (end > from && chunk[end - 1].index > run->copy->applied_index()) --end;  // it may have stopped early
         // Since its checkpoint, the copy cannot reuse pages. Commands need the reserve more than it does.
-        const bool grows = run->copy->grown_bytes() > options.disk_reserve_bytes / 4;
-        if (grows && !run->uses_reserve && run->copy->free_disk_bytes() < options.disk_reserve_bytes) {
+        const bool grows = run->copy->disk().grown_bytes() > options.disk_reserve_bytes / 4;
+        if (grows && !run->uses_reserve && run->copy->disk().free_disk_bytes() < options.disk_reserve_bytes) {
           return fail(Errc::disk_full, "no space for the copy, because commands changed too much meanwhile");
         }
         run->again = end < chunk.size();
@@ -190,7 +190,7 @@ void Compaction::checkpoint(const std::shared_ptr<Run>& run) {
   on(
       parts_.apply, run,
       [run]() -> Result<void> {
-        auto begun = run->copy->begin_checkpoint();
+        auto begun = run->copy->disk().begin_checkpoint();
         if (!begun) return fail(begun.error());
         run->checkpoint = std::move(*begun);
         return {};
@@ -207,13 +207,13 @@ void Compaction::finish_checkpoint(const std::shared_ptr<Run>& run) {
   on(
       parts_.bulk, run,
       [run]() -> Result<void> {
-        const auto done = run->copy->finish_checkpoint(*run->checkpoint, [run] { return run->ended.load(); });
+        const auto done = run->copy->disk().finish_checkpoint(*run->checkpoint, [run] { return run->ended.load(); });
         run->checkpoint.reset();
         if (!done) return fail(done.error());
         return {};
       },
       [this, run] {
-        run->needed = run->copy->last_checkpoint().index;
+        run->needed = run->copy->disk().last_checkpoint().index;
         run->phase = Phase::checkpointed;
         run->gap = std::numeric_limits<std::uint64_t>::max();
         catch_up(run);
@@ -242,7 +242,8 @@ void Compaction::change_over(const std::shared_ptr<Run>& run) {
         if (store.applied_index() != run->copy->applied_index()) {
           return fail(Errc::stopped, "a snapshot has replaced the database");
         }
-        if (auto damage = store.damage()) return fail(std::move(*damage));  // the copy would have it, but not the mark
+        if (auto damage = store.disk().damage())
+          return fail(std::move(*damage));  // the copy would have it, but not the mark
         if (store.applied().digest != run->copy->applied().digest) {
           return fail(Errc::diverged,
                       "a command had a different effect when it ran again for the copy, so it depends on more "
@@ -323,8 +324,8 @@ bool IdleCompaction::is_stuck(bool map_is_full) {
   if (std::exchange(stuck_after_, applied) != applied || !map_is_full) stuck_at_ = loop_.now() + compaction_patience;
   if (loop_.now() < stuck_at_) return false;
   stuck_at_ = loop_.now() + short_pause;
-  const std::uint64_t file = store_.file_bytes();
-  return file > store_.contents_bytes() + file / 32;  // half of the smallest share that the reserve has
+  const std::uint64_t file = store_.disk().file_bytes();
+  return file > store_.disk().contents_bytes() + file / 32;  // half of the smallest share that the reserve has
 }
 
 bool IdleCompaction::due(Space::Shortage shortage) {
@@ -333,12 +334,12 @@ bool IdleCompaction::due(Space::Shortage shortage) {
   if (loop_.now() < next_look_) return false;
   next_look_ = loop_.now() + look_interval;
   const Index applied = store_.applied_index();
-  const std::uint64_t file = store_.file_bytes();
+  const std::uint64_t file = store_.disk().file_bytes();
   // One large command makes the file grow long before its pages count as contents, and the copy would run it again.
   const bool grows = file > std::exchange(last_file_bytes_, file) + file_bytes_min;
   const bool quiet = applied - std::exchange(last_seen_, applied) <= quiet_entries && !grows;
   // The next copy gets a whole map, because that fitted beside this one before.
-  if (const std::uint64_t map = store_.map_bytes(); map < options_.map_size && file > map / 2) {
+  if (const std::uint64_t map = store_.disk().map_bytes(); map < options_.map_size && file > map / 2) {
     next_look_ = loop_.now() + short_pause;
     return true;
   }
@@ -346,8 +347,8 @@ bool IdleCompaction::due(Space::Shortage shortage) {
   // In normal use, the file may grow to `usual` bytes (checkpoints.hpp). It must be twice as large, or it would be
   // compacted again and again.
   // On a disk without space, every unused page counts.
-  const std::uint64_t contents = store_.contents_bytes();
-  const std::uint64_t growth = shortage.disk ? 0 : 3 * state::growth_allowed(store_, options_);
+  const std::uint64_t contents = store_.disk().contents_bytes();
+  const std::uint64_t growth = shortage.disk ? 0 : 3 * store_.disk().growth_allowed(options_);
   if (file < 2 * (contents + growth)) return false;
   next_look_ = loop_.now() + (shortage.disk ? short_pause : compaction_pause);
   return true;

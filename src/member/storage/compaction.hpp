@@ -1,6 +1,6 @@
 // Online compaction replaces the database with a copy without unused pages, while commands and reads go on.
 //
-// 1. The bulk executor copies the newest transaction to a new directory (state::Store::compact_to).
+// 1. The bulk executor copies the newest transaction to a new directory (state::Disk::compact_to).
 // 2. The apply executor opens the copy under its final name, beside the database in use.
 // 3. The copy catches up. The apply executor applies entries from the log to it, between the batches of the database in
 //    use, until the copy is only one slice behind.
@@ -106,7 +106,7 @@ class IdleCompaction {
   const Options& options_;
   Duration next_look_{};
   Index last_seen_;  ///< applied index at the last look
-  std::uint64_t last_file_bytes_ = store_.file_bytes();
+  std::uint64_t last_file_bytes_ = store_.disk().file_bytes();
   Index stuck_after_;
   Duration stuck_at_{};  ///< when the wait for room after that entry counts as lasting
 };

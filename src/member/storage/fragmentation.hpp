@@ -24,7 +24,7 @@ class Fragmentation {
     std::uint64_t spare_disk_bytes = 0;  ///< the free disk space beyond the reserve
   };
 
-  /// Call this at every tick, with Store::page_search_time() as `searched`. `sizes` is a function that returns Sizes,
+  /// Call this at every tick, with Disk::page_search_time() as `searched`. `sizes` is a function that returns Sizes,
   /// and is only called during a slowdown.
   void observe(Duration now, Duration searched, const auto& sizes) {
     if (searched < searched_) lost_ = searched_ = Duration::zero();  // the file was replaced

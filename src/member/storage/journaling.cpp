@@ -116,12 +116,13 @@ void Journaling::copy() {
   Index consumed = consumers_index_;
   for (const Status::Consumer& consumer : consumers_) consumed = std::min(consumed, consumer.position);
   journal_->keep_after(journal::has_had_consumers(store) ? consumed : journal::no_end);
-  context_.platform.archive.post([this, consumed, cluster = context_.identity.cluster_id, nodes = store.nodes(),
-                                  may_back_up = !backup_at_ && !store.fenced()] {
+  context_.platform.archive.post([this, consumed, cluster = context_.identity.cluster_id,
+                                  nodes = store.machine().nodes(), may_back_up = !backup_at_ && !store.fenced()] {
     if (has_stopped_) return;
     journal::Archiver& archiver = journal_->archiver();
     const Result<bool> has_more = journal_->copy(cluster);
-    const bool is_pruning = archiver.prune(context_.data_dir.store().applied_time(), consumed, nodes->removed);
+    const bool is_pruning =
+        archiver.prune(context_.data_dir.store().machine().applied_time(), consumed, nodes->removed);
     const auto path = has_more && may_back_up ? archiver.begin_backup() : std::nullopt;
     context_.platform.loop.post([this, has_more, is_pruning, path] {
       is_copying_ = false;
@@ -136,7 +137,7 @@ void Journaling::copy() {
 void Journaling::back_up(const std::string& path) {
   is_backing_up_ = true;
   context_.platform.bulk.post([this, path, cluster = context_.identity.cluster_id] {
-    const auto result = context_.data_dir.store().backup(
+    const auto result = context_.data_dir.store().disk().backup(
         path, cluster, context_.options.disk_reserve_bytes, [this] { return has_stopped_.load(); },
         &journal_->archive_files());
     context_.platform.archive.post([this, result] {

@@ -4,8 +4,8 @@
 #include <chrono>
 
 #include "base/log_sink.hpp"
-#include "state/compatibility/rule_check.hpp"
-#include "state/compatibility/verify.hpp"
+#include "schema/compatibility/rule_check.hpp"
+#include "schema/compatibility/verify.hpp"
 #include "state/txn/incremental_scrub.hpp"
 
 namespace flotilla::member {
@@ -43,7 +43,7 @@ void Scrubber::tick() {
   FLOTILLA_ASSERT_ON(platform.loop);
   const state::Store& store = context_.data_dir.store();
   const Duration begun = platform.loop.now();
-  if (!check_ || begun < next_at_ || store.fenced() || store.damage()) return;
+  if (!check_ || begun < next_at_ || store.fenced() || store.disk().damage()) return;
   is_checking_ = true;
   next_at_ = Duration::max();
   const std::uint64_t bytes = std::clamp(context_.options.check_bytes_per_second / check_steps_per_second,
@@ -63,7 +63,7 @@ void Scrubber::tick() {
     platform.check.post(sum);
   };
   platform.check.post([&platform, &store, bytes, pass, weak = std::weak_ptr(check_)] {
-    if (const auto check = weak.lock()) check->read_pages(store.database(), bytes);
+    if (const auto check = weak.lock()) check->read_pages(store.databases().get(), bytes);
     platform.apply.post(pass);
   });
 }
@@ -75,7 +75,7 @@ void Scrubber::compare_indexes(std::uint64_t bytes, Duration begun) {
     state::Store& store = context_.data_dir.store();
     bool is_last = false;
     const Result<std::uint64_t> read = store.read().map([&](const ReadTxn& txn) {
-      const state::IndexScrubber::Step step = check->step(txn, store.declarations(), bytes);
+      const state::IndexScrubber::Step step = check->step(txn, context_.data_dir.program().declarations(), bytes);
       if (step.difference) {
         log_line(context_.options.log_sink, LogLevel::error,
                  "{}. This member refuses reads through that index until `flotilla migrate` has built it again",
@@ -132,7 +132,7 @@ void Scrubber::finish_step(const Result<std::uint64_t>& bytes, bool is_last, Dur
   next_at_ = begun + std::chrono::microseconds(*bytes * 1'000'000 / context_.options.check_bytes_per_second);
   if (!is_last) return tick();
   const bool has_indexes_next = !reads_log_ && !indexes_ && !rules_ && context_.data_dir.store().schema();
-  rules_ = indexes_ ? std::make_shared<state::RuleScrubber>(context_.data_dir.store().declarations()) : nullptr;
+  rules_ = indexes_ ? std::make_shared<state::RuleScrubber>(context_.data_dir.program().declarations()) : nullptr;
   indexes_ = has_indexes_next ? std::make_shared<state::IndexScrubber>() : nullptr;
   reads_log_ = !reads_log_ && !indexes_ && !rules_;
   if (indexes_ || rules_ || reads_log_) return tick();

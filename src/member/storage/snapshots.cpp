@@ -32,7 +32,7 @@ Snapshots::Snapshots(const Context& context, Parts parts, Installed installed)
                                     core.snapshot_sent(id, meta);
                                   }),
                                   .failed = with_core([](raft::Core& core, NodeId id) { core.snapshot_failed(id); }),
-                                  .damaged = [this](const Error& error) { parts_.store.record_damage(error); },
+                                  .damaged = [this](const Error& error) { parts_.store.disk().record_damage(error); },
                                   .backing = [this](NodeId id) { return parts_.tally.backing_for(id); }});
   const auto may_be_leader = [this](NodeId id) {
     const raft::Core& core = parts_.driver.core();
@@ -185,7 +185,7 @@ std::optional<services::SnapshotSender::Receiver> Snapshots::receiver_of(NodeId 
       .needs_snapshot = asks || progress->mode() == raft::ProgressMode::snapshot,
       // If entries are large, the log may keep only a few of them before the checkpoint.
       .lags = matched + context_.options.trailing_entries < parts_.store.applied_index() ||
-              matched < parts_.store.last_checkpoint().index,
+              matched < parts_.store.disk().last_checkpoint().index,
       .matched = matched};
 }
 

@@ -64,18 +64,21 @@ Space::Findings Space::look(const datadir::DataDir& data_dir, const Options& opt
                          room.error());
     }
   }
-  const std::uint64_t buffered = room_per_byte * store.buffer_usage().bytes;  // first, because a flush may be ending
-  const std::uint64_t file_bytes = store.file_bytes();
+  const std::uint64_t buffered =
+      room_per_byte * store.disk().buffer_usage().bytes;  // first, because a flush may be ending
+  const std::uint64_t file_bytes = store.disk().file_bytes();
   if (options.state_bytes_max > 0 && file_bytes > options.state_bytes_max) {
     found.database = Error(
         Errc::map_full,
         fmt::format("the database file has {} bytes, Options::state_bytes_max is {}. A refused command has no effect. "
                     "Remove data and compact the file (DB::compact() or `flotilla compact`), or restart with a larger "
                     "limit. Read transactions that stay open make it grow (the oldest is {} ms old and keeps {} bytes)",
-                    file_bytes, options.state_bytes_max, store.oldest_reader_age().count(), store.pinned_bytes()));
+                    file_bytes, options.state_bytes_max, store.databases().oldest_reader_age().count(),
+                    store.databases().pinned_bytes()));
   }
   // While the file is small, its size is a good enough estimate of its contents, and costs nothing to read.
-  const std::uint64_t contents = buffered + (file_bytes <= options.map_size / 2 ? file_bytes : store.contents_bytes());
+  const std::uint64_t contents =
+      buffered + (file_bytes <= options.map_size / 2 ? file_bytes : store.disk().contents_bytes());
   found.contents = contents;
   found.room = options.map_size - std::min(contents, options.map_size);
   if (found.room < room_min) found.database = no_room(contents, options.map_size);

@@ -70,7 +70,7 @@ Storage::Storage(const Context& context, Replication& replication, Applying& app
 void Storage::compact(const Trouble& trouble, Compaction::Done done) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   const state::Store& store = context_.data_dir.store();
-  const std::uint64_t before = store.file_bytes();
+  const std::uint64_t before = store.disk().file_bytes();
   if (trouble.data) return done(fail(*trouble.data));
   if (!compaction_.running()) {
     log_line(context_.options.log_sink, LogLevel::info, "compacting a database file of {} bytes", before);
@@ -78,7 +78,7 @@ void Storage::compact(const Trouble& trouble, Compaction::Done done) {
   compaction_.begin([this, &store, before, done = std::move(done)](Result<void> result) {
     if (result) {
       log_line(context_.options.log_sink, LogLevel::info, "the database file has {} bytes instead of {}",
-               store.file_bytes(), before);
+               store.disk().file_bytes(), before);
     } else {
       log_line(context_.options.log_sink, LogLevel::warning, "the database was not compacted: {}",
                result.error().message());
@@ -90,10 +90,10 @@ void Storage::compact(const Trouble& trouble, Compaction::Done done) {
 
 bool Storage::wants_compaction() {
   const state::Store& store = context_.data_dir.store();
-  const auto searched = std::chrono::duration_cast<Duration>(store.page_search_time());
+  const auto searched = std::chrono::duration_cast<Duration>(store.disk().page_search_time());
   fragmentation_.observe(context_.platform.loop.now(), searched, [&] {
-    const std::uint64_t free = store.free_disk_bytes();
-    return Fragmentation::Sizes{store.file_bytes(), store.contents_bytes(),
+    const std::uint64_t free = store.disk().free_disk_bytes();
+    return Fragmentation::Sizes{store.disk().file_bytes(), store.disk().contents_bytes(),
                                 free - std::min(free, context_.options.disk_reserve_bytes)};
   });
   const bool is_due = idle_compaction_.due(space_.shortage());

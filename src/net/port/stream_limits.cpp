@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "flotilla/detail/abandoned_calls.hpp"
 #include "net/port/client_memory.hpp"
 #include "net/port/stream_impl.hpp"
 #include "net/port/stream_mux.hpp"

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/command_label.hpp"
+#include "commands/command_label.hpp"
 #include "flotilla/command.hpp"
 #include "flotilla/model/consumers.hpp"
 #include "state/values/entry_rules.hpp"

@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "base/command_label.hpp"
 #include "base/printable.hpp"
+#include "commands/command_label.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "state/access/consumer_rows.hpp"
 

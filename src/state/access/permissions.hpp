@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <string_view>
 
-#include "base/command_label.hpp"
+#include "commands/command_label.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "state/values/stored_schema.hpp"
 

@@ -14,9 +14,11 @@
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
-#include "base/command_label.hpp"
 #include "base/log_sink.hpp"
+#include "commands/command_label.hpp"
 #include "encoding/error_text.hpp"
+#include "engine/lmdb/space.hpp"
+#include "engine/lmdb/writes.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "flotilla/model/errors.hpp"
 #include "flotilla/selection.hpp"
@@ -24,13 +26,10 @@
 #include "state/copies/content.hpp"
 #include "state/earlier/rules.hpp"
 #include "state/earlier/sessions.hpp"
-#include "state/lmdb/space.hpp"
-#include "state/lmdb/writes.hpp"
 #include "state/rows/caveats.hpp"
 #include "state/rows/failed_timers.hpp"
 #include "state/rows/rows.hpp"
 #include "state/rows/timers.hpp"
-#include "state/tables/references.hpp"
 #include "state/values/decision.hpp"
 
 namespace flotilla::state {
@@ -454,7 +453,7 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
     const Result<void> allowed =
         payload.caller.name.empty() ? Result<void>() : state_.act_for(payload.caller, payload.name);
     ending.result = allowed ? command(txn, Args(payload.args)) : fail(allowed.error());
-    if (ending.result && state_.references()) check_references(txn);
+    if (ending.result && state_.deferred_check()) state_.deferred_check()->check(txn);
     if (!ending.result) ending.result = fail(normalised(ending.result.error(), state_.rules()));
   } catch (const std::bad_alloc& exception) {
     ending = {thrown(exception.what()), false, true};

@@ -12,6 +12,7 @@
 #include <span>
 #include <vector>
 
+#include "engine/lmdb/lmdb.hpp"
 #include "flotilla/command.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
@@ -21,7 +22,6 @@
 #include "state/apply/redo_log.hpp"
 #include "state/apply/replay_check.hpp"
 #include "state/apply/safeguards.hpp"
-#include "state/lmdb/lmdb.hpp"
 #include "state/rows/requests.hpp"
 #include "state/rows/sessions.hpp"
 #include "state/rows/voter_shapes.hpp"

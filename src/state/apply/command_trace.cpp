@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 
 #include "base/codec.hpp"
-#include "base/command_label.hpp"
+#include "commands/command_label.hpp"
 
 namespace flotilla::state {
 namespace {

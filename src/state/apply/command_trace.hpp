@@ -20,7 +20,7 @@ namespace flotilla::state {
 /// A command that has begun and has not returned.
 struct UnfinishedCommand {
   EntryId entry;
-  std::string label;       ///< see base/command_label.hpp
+  std::string label;       ///< see commands/command_label.hpp
   std::uint32_t runs = 0;  ///< how many runs of the member have ended in it
 
   friend bool operator==(const UnfinishedCommand&, const UnfinishedCommand&) = default;

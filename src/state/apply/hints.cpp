@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "state/lmdb/cold_pages.hpp"
+#include "engine/lmdb/cold_pages.hpp"
 #include "state/values/payload.hpp"
 
 namespace flotilla::state {

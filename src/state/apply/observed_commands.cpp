@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
-#include "base/command_label.hpp"
+#include "commands/command_label.hpp"
 #include "flotilla/detail/declaration.hpp"
 #include "state/txn/running_command.hpp"
 #include "state/txn/write_txn_state.hpp"

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "base/command_label.hpp"
+#include "commands/command_label.hpp"
 #include "state/apply/batch.hpp"
 #include "state/rows/caveats.hpp"
 #include "state/rows/failed_timers.hpp"

@@ -8,9 +8,9 @@
 
 #include "base/advice.hpp"
 #include "base/assert.hpp"
-#include "base/command_label.hpp"
-#include "state/lmdb/lmdb.hpp"
-#include "state/lmdb/space.hpp"
+#include "commands/command_label.hpp"
+#include "engine/lmdb/lmdb.hpp"
+#include "engine/lmdb/space.hpp"
 
 namespace flotilla::state {
 namespace {

@@ -35,17 +35,53 @@ class StateMachine {
   StateMachine(const Commands& commands, std::shared_ptr<const ProgramNotes> notes, const LogSink& log_sink,
                Feed& feed);
 
+  const Applied& applied() const noexcept { return applied_; }
+  /// The local fault after which nothing more may be applied, if there was one.
+  const std::optional<Error>& fault() const noexcept { return fault_; }
+  void set_fault(const Error& error) { fault_ = error; }
+  /// Tells `sink` what happens to the database and its replacements from now on. It must outlive the last change.
+  void record_effects(EffectSink& sink) noexcept { sink_ = &sink; }
+  /// Set it before entries run that have run before. Store::apply() then returns `diverged` if their commands do
+  /// something else, and commits nothing of that batch.
+  ReplayCheck& replay_check() noexcept { return replay_check_; }
+  /// Set them before the first entry. Store::open_compacted() passes them on.
+  Safeguards& safeguards() noexcept { return safeguards_; }
+  const Safeguards& safeguards() const noexcept { return safeguards_; }
+  const DeferredWork& deferred_work() const noexcept { return deferred_work_; }
+  /// The results that an open session still remembers; nullopt if the session is not open. Used for calls whose entries
+  /// a snapshot has skipped.
+  std::optional<std::vector<Outcome>> remembered(std::uint64_t session) const;
+
+  // Any thread may call the other public functions. They describe the last commit.
+
+  Index applied_index() const noexcept { return Index{applied_index_.load(std::memory_order_acquire)}; }
+  /// The log time of that entry.
+  std::uint64_t applied_time() const noexcept { return applied_time_.load(std::memory_order_relaxed); }
+  /// When the first timer is due, in the time that commands see. Returns no_timer if there is no timer.
+  std::uint64_t next_timer() const noexcept { return next_timer_.load(std::memory_order_relaxed); }
+  /// Returns the log time at which the next request id expires. The result is no_timer if no id is stored, and also
+  /// until the first entry is applied.
+  std::uint64_t next_expiry() const noexcept { return next_expiry_.load(std::memory_order_relaxed); }
+  /// What the log says about members. Returns the same object until something changes.
+  std::shared_ptr<const Nodes> nodes() const;
+  /// See Applied::failed_timers.
+  std::shared_ptr<const FailedTimerCounts> failed_timers() const;
+  /// The command that runs now, if any, and the index of its entry. Must not overlap with Store::close().
+  std::optional<RunningCommandName> running() const;
+  const std::shared_ptr<CallMonitor>& monitor() const noexcept { return monitor_; }
+  OwnVotes& votes() const noexcept { return votes_; }
+
+ private:
+  friend class Disk;
+  friend class Store;
+
   /// For the text of faults.
   void set_durability(Durability durability) noexcept { durability_ = durability; }
-  /// See Store.
-  void record_effects(EffectSink* sink) noexcept { sink_ = sink; }
   EffectSink* effect_sink() const noexcept { return sink_; }
   void keep_redo_log(std::shared_ptr<RedoLog> redo_log) noexcept { redo_log_ = std::move(redo_log); }
   /// nullptr if there is none. Thread: any, after keep_redo_log().
   RedoLog* redo_log() const noexcept { return redo_log_.get(); }
   void vote_as(NodeId self);
-  /// Thread: any.
-  OwnVotes& votes() noexcept { return votes_; }
   void redo_effects() noexcept { redoes_ = true; }
   /// Continues with another database, which includes the log up to `applied`.
   void use(Applied applied, Sessions sessions);
@@ -53,39 +89,10 @@ class StateMachine {
   void adopt(StateMachine& other);
   /// Frees the memory of sessions and commands.
   void close();
-
   /// See Store::apply(), or with `records`, Store::redo(). `database` is the database in use.
   [[nodiscard]] Result<std::vector<Outcome>> apply(Database& database, std::span<const raft::Entry> entries,
                                                    std::span<const RedoRecord> records = {});
-  /// The local fault after which nothing more may be applied, if there was one.
-  const std::optional<Error>& fault() const noexcept { return fault_; }
-  void set_fault(const Error& error) { fault_ = error; }
 
-  const Applied& applied() const noexcept { return applied_; }
-  /// See Store::replay_check().
-  ReplayCheck& replay_check() noexcept { return replay_check_; }
-  /// See Store::safeguards().
-  Safeguards& safeguards() noexcept { return safeguards_; }
-  const DeferredWork& deferred_work() const noexcept { return deferred_work_; }
-  /// Thread: any.
-  const std::shared_ptr<CallMonitor>& monitor() const noexcept { return monitor_; }
-  /// Thread: any.
-  Index applied_index() const noexcept { return Index{applied_index_.load(std::memory_order_acquire)}; }
-  std::uint64_t applied_time() const noexcept { return applied_time_.load(std::memory_order_relaxed); }
-  /// See Store::next_timer(). Thread: any.
-  std::uint64_t next_timer() const noexcept { return next_timer_.load(std::memory_order_relaxed); }
-  /// See Store::next_expiry(). Thread: any.
-  std::uint64_t next_expiry() const noexcept { return next_expiry_.load(std::memory_order_relaxed); }
-  /// See Store::remembered().
-  std::optional<std::vector<Outcome>> remembered(std::uint64_t session) const;
-  /// See Store::running(). Thread: any.
-  std::optional<RunningCommandName> running() const;
-  /// See Store::nodes(). Thread: any.
-  std::shared_ptr<const Nodes> nodes() const;
-  /// See Applied::failed_timers. Thread: any.
-  std::shared_ptr<const FailedTimerCounts> failed_timers() const;
-
- private:
   Result<void> apply_without_exceptions(Database& database, std::span<const raft::Entry> entries,
                                         std::vector<Outcome>& outcomes);
   Result<void> apply_range(Database& database, std::span<const raft::Entry> entries, std::vector<Outcome>& outcomes);
@@ -113,7 +120,7 @@ class StateMachine {
   std::shared_ptr<const FailedTimerCounts> failed_timers_;  // likewise
   NodeId self_;
   Voting voting_;  ///< as of the last commit
-  OwnVotes votes_;
+  mutable OwnVotes votes_;
   std::uint64_t commits_ = 0;
   Durability durability_ = Durability::every_commit;
   std::optional<Error> fault_;

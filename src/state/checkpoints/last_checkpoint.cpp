@@ -53,7 +53,7 @@ Result<Index> LastCheckpoint::finish(NewCheckpoint& checkpoint, const std::funct
   const std::lock_guard lock(mutex_);
   if (checkpoint.env() != env_.lock()) return Index{};  // the database was replaced, and its directory may be gone
   if (!done) {
-    // After files were removed, Store::write_files_again() still needs a checkpoint.
+    // After files were removed, Disk::write_files_again() still needs a checkpoint.
     if (done.error() != Errc::disk_full && done.error() != Errc::not_found) fault_ = done.error();
     // The previous copy is certainly still in force, so the pin of begin() protects nothing.
     if (done.error() == Errc::disk_full && checkpoint_.copy != 0) checkpoint.env()->let_go();

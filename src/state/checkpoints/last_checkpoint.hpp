@@ -8,10 +8,10 @@
 #include <mutex>
 #include <optional>
 
+#include "engine/lmdb/checkpoint.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/types.hpp"
 #include "state/checkpoints/new_checkpoint.hpp"
-#include "state/lmdb/checkpoint.hpp"
 
 namespace flotilla::state {
 
@@ -26,14 +26,14 @@ class LastCheckpoint {
 
   [[nodiscard]] Result<std::shared_ptr<NewCheckpoint>> begin(const std::shared_ptr<Environment>& env,
                                                              const Applied& applied) const;
-  /// See Store::finish_checkpoint().
+  /// See Disk::finish_checkpoint().
   [[nodiscard]] Result<Index> finish(NewCheckpoint& checkpoint, const std::function<bool()>& hurry,
                                      CheckpointKind kind);
 
   Checkpoint get() const;
-  /// See Store::grown_bytes().
+  /// See Disk::grown_bytes().
   std::uint64_t grown_bytes() const;
-  /// See Store::checkpoint_progress().
+  /// See Disk::checkpoint_progress().
   double progress() const noexcept { return progress_; }
 
  private:

@@ -8,11 +8,11 @@
 
 #include "base/advice.hpp"
 #include "base/assert.hpp"
+#include "engine/lmdb/lmdb.hpp"
+#include "engine/lmdb/writes.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "state/checkpoints/new_checkpoint.hpp"
 #include "state/copies/content.hpp"
-#include "state/lmdb/lmdb.hpp"
-#include "state/lmdb/writes.hpp"
 #include "state/rows/failed_timers.hpp"
 #include "state/rows/rows.hpp"
 #include "state/rows/timers.hpp"

@@ -6,8 +6,8 @@
 #include <memory>
 #include <optional>
 
+#include "engine/lmdb/checkpoint.hpp"
 #include "flotilla/error.hpp"
-#include "state/lmdb/checkpoint.hpp"
 #include "state/rows/sessions.hpp"
 #include "state/txn/database.hpp"
 #include "state/txn/environment.hpp"

@@ -9,9 +9,9 @@
 #include <functional>
 #include <memory>
 
+#include "engine/lmdb/checkpoint.hpp"
 #include "flotilla/error.hpp"
 #include "state/copies/compact_copy.hpp"
-#include "state/lmdb/checkpoint.hpp"
 #include "state/txn/environment.hpp"
 #include "state/values/applied.hpp"
 

@@ -7,7 +7,7 @@
 
 #include "base/codec.hpp"
 #include "base/crc32c.hpp"
-#include "state/lmdb/data_file.hpp"
+#include "engine/lmdb/data_file.hpp"
 
 namespace flotilla::state {
 namespace {

@@ -13,8 +13,8 @@
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
-#include "state/lmdb/page.hpp"
-#include "state/lmdb/pages_in_use.hpp"
+#include "engine/lmdb/page.hpp"
+#include "engine/lmdb/pages_in_use.hpp"
 
 namespace flotilla::state {
 namespace {

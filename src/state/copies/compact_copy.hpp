@@ -6,10 +6,10 @@
 
 #include <functional>
 
+#include "engine/lmdb/data_file.hpp"
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
 #include "state/copies/snapshot.hpp"
-#include "state/lmdb/data_file.hpp"
 
 namespace flotilla::state {
 

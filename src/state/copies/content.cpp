@@ -10,12 +10,12 @@
 #include <fmt/format.h>
 
 #include "base/printable.hpp"
+#include "engine/lmdb/catalog.hpp"
+#include "engine/lmdb/lmdb.hpp"
+#include "engine/lmdb/lock_file.hpp"
+#include "engine/lmdb/page.hpp"
+#include "engine/lmdb/read_ahead.hpp"
 #include "flotilla/detail/cause.hpp"
-#include "state/lmdb/catalog.hpp"
-#include "state/lmdb/lmdb.hpp"
-#include "state/lmdb/lock_file.hpp"
-#include "state/lmdb/page.hpp"
-#include "state/lmdb/read_ahead.hpp"
 #include "state/rows/caveats.hpp"
 #include "state/rows/checksums.hpp"
 #include "state/rows/requests.hpp"

@@ -15,12 +15,12 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/lmdb/data_file.hpp"
+#include "engine/lmdb/page.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/txn.hpp"
 #include "flotilla/types.hpp"
-#include "state/lmdb/data_file.hpp"
-#include "state/lmdb/page.hpp"
 #include "state/rows/rows.hpp"
 #include "state/rows/sessions.hpp"
 #include "state/values/applied.hpp"

@@ -8,8 +8,8 @@
 
 #include <fmt/format.h>
 
-#include "state/lmdb/catalog.hpp"
-#include "state/lmdb/lmdb.hpp"
+#include "engine/lmdb/catalog.hpp"
+#include "engine/lmdb/lmdb.hpp"
 
 namespace flotilla::state {
 namespace {

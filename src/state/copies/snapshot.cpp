@@ -5,12 +5,12 @@
 
 #include <fmt/format.h>
 
+#include "engine/lmdb/catalog.hpp"
+#include "engine/lmdb/checkpoint.hpp"
+#include "engine/lmdb/lmdb.hpp"
+#include "engine/lmdb/space.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "state/copies/content.hpp"
-#include "state/lmdb/catalog.hpp"
-#include "state/lmdb/checkpoint.hpp"
-#include "state/lmdb/lmdb.hpp"
-#include "state/lmdb/space.hpp"
 #include "state/rows/rows.hpp"
 
 namespace flotilla::state {

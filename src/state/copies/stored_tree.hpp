@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/lmdb/page.hpp"
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
-#include "state/lmdb/page.hpp"
 
 namespace flotilla::state {
 

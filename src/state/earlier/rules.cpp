@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "base/command_label.hpp"
+#include "commands/command_label.hpp"
 #include "state/values/run_notes.hpp"
 
 namespace flotilla::state::earlier {

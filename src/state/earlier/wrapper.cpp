@@ -2,7 +2,7 @@
 #include <stdexcept>
 #include <utility>
 
-#include "base/declarations.hpp"
+#include "commands/declarations.hpp"
 #include "flotilla/detail/entry_rules.hpp"
 #include "flotilla/rules_of_0_1.hpp"
 #include "state/earlier/rules.hpp"

@@ -3,7 +3,7 @@
 #include <span>
 #include <string>
 
-#include "state/lmdb/read_ahead.hpp"
+#include "engine/lmdb/read_ahead.hpp"
 
 namespace flotilla::state {
 

@@ -14,9 +14,9 @@
 
 #include <xxhash.h>
 
+#include "engine/lmdb/catalog.hpp"
+#include "engine/lmdb/lmdb.hpp"
 #include "flotilla/txn.hpp"
-#include "state/lmdb/catalog.hpp"
-#include "state/lmdb/lmdb.hpp"
 #include "state/rows/rows.hpp"
 #include "state/values/digest.hpp"
 

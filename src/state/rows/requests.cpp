@@ -9,7 +9,7 @@
 
 #include "base/assert.hpp"
 #include "base/codec.hpp"
-#include "base/command_label.hpp"
+#include "commands/command_label.hpp"
 #include "flotilla/model/tokens.hpp"
 
 namespace flotilla::state {

@@ -7,7 +7,7 @@
 
 #include "base/codec.hpp"
 #include "base/crc32c.hpp"
-#include "state/lmdb/writes.hpp"
+#include "engine/lmdb/writes.hpp"
 #include "state/values/decision.hpp"
 #include "state/values/payload.hpp"
 #include "state/values/stored_schema.hpp"

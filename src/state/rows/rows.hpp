@@ -10,11 +10,11 @@
 #include <utility>
 #include <vector>
 
+#include "engine/lmdb/lmdb.hpp"
+#include "engine/pairs/lmdb_pairs.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/txn.hpp"
 #include "flotilla/types.hpp"
-#include "state/lmdb/lmdb.hpp"
-#include "state/pairs/lmdb_pairs.hpp"
 #include "state/values/applied.hpp"
 #include "state/values/payload.hpp"
 

@@ -1,7 +1,7 @@
 #include "state/rows/timers.hpp"
 
 #include "base/codec.hpp"
-#include "base/command_label.hpp"
+#include "commands/command_label.hpp"
 #include "state/values/payload.hpp"
 
 namespace flotilla::state {

@@ -4,8 +4,8 @@
 
 #include <fmt/format.h>
 
-#include "base/command_label.hpp"
 #include "base/log_sink.hpp"
+#include "commands/command_label.hpp"
 #include "state/values/run_notes.hpp"
 
 namespace flotilla::state {

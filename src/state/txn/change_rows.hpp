@@ -4,7 +4,7 @@
 #include <functional>
 #include <string_view>
 
-#include "state/lmdb/writes.hpp"
+#include "engine/lmdb/writes.hpp"
 #include "state/rows/rows.hpp"
 #include "state/txn/environment.hpp"
 

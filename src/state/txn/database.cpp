@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
-#include "state/lmdb/lmdb.hpp"
-#include "state/lmdb/space.hpp"
+#include "engine/lmdb/lmdb.hpp"
+#include "engine/lmdb/space.hpp"
 
 namespace flotilla::detail {
 

@@ -14,13 +14,13 @@
 #include <vector>
 
 #include "base/stripe.hpp"
+#include "engine/buffer/buffered_txn.hpp"
+#include "engine/buffer/write_buffer.hpp"
+#include "engine/lmdb/catalog.hpp"
+#include "engine/lmdb/freed_pages.hpp"
+#include "engine/pairs/direct_txn.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/txn.hpp"
-#include "state/buffer/buffered_txn.hpp"
-#include "state/buffer/write_buffer.hpp"
-#include "state/lmdb/catalog.hpp"
-#include "state/lmdb/freed_pages.hpp"
-#include "state/pairs/direct_txn.hpp"
 #include "state/rows/checksums.hpp"
 #include "state/txn/environment.hpp"
 #include "state/txn/txn_state.hpp"

@@ -13,12 +13,12 @@
 
 #include "base/assert.hpp"
 #include "base/codec.hpp"
+#include "engine/lmdb/lock_file.hpp"
+#include "engine/lmdb/space.hpp"
 #include "files/inode.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "flotilla/txn.hpp"
 #include "state/copies/content.hpp"
-#include "state/lmdb/lock_file.hpp"
-#include "state/lmdb/space.hpp"
 #include "state/rows/rows.hpp"
 
 namespace flotilla::state {

@@ -13,12 +13,12 @@
 #include <utility>
 
 #include "base/fork.hpp"
+#include "engine/lmdb/checkpoint.hpp"
+#include "engine/lmdb/data_file.hpp"
+#include "engine/lmdb/freed_pages.hpp"
+#include "engine/lmdb/lmdb.hpp"
+#include "engine/lmdb/lock_file.hpp"
 #include "flotilla/error.hpp"
-#include "state/lmdb/checkpoint.hpp"
-#include "state/lmdb/data_file.hpp"
-#include "state/lmdb/freed_pages.hpp"
-#include "state/lmdb/lmdb.hpp"
-#include "state/lmdb/lock_file.hpp"
 
 namespace flotilla::state {
 

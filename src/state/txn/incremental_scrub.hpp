@@ -32,7 +32,7 @@ class IncrementalScrub {
   /// write falls between the two.
   void track_changes();
   /// Sums the pairs of the step, and returns the number of bytes that it has read. If it fails with `damaged`,
-  /// Store::damage() reports the error too. After any other error, the next step tries again.
+  /// Disk::damage() reports the error too. After any other error, the next step tries again.
   [[nodiscard]] Result<std::uint64_t> sum_pairs();
   /// Whether the last step has completed a pass over the database. The next step then begins a new pass.
   bool is_complete() const { return tables_.empty(); }

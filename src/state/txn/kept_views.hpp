@@ -13,8 +13,8 @@
 #include <unordered_map>
 #include <unordered_set>
 
+#include "engine/lmdb/lmdb.hpp"
 #include "flotilla/txn.hpp"
-#include "state/lmdb/lmdb.hpp"
 
 namespace flotilla::state {
 

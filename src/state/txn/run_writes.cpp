@@ -4,7 +4,7 @@
 #include <cerrno>
 #include <new>
 
-#include "state/runs/run_set.hpp"
+#include "engine/runs/run_set.hpp"
 #include "state/txn/write_txn_state.hpp"
 
 namespace flotilla::detail {

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "engine/runs/run_cursor.hpp"
 #include "flotilla/detail/applied_time.hpp"
 #include "state/rows/rows.hpp"
-#include "state/runs/run_cursor.hpp"
 #include "state/txn/database.hpp"
 
 namespace flotilla::detail {

@@ -1,7 +1,7 @@
 #include "state/txn/verification.hpp"
 
+#include "engine/lmdb/read_ahead.hpp"
 #include "state/copies/content.hpp"
-#include "state/lmdb/read_ahead.hpp"
 #include "state/rows/checksums.hpp"
 #include "state/rows/rows.hpp"
 #include "state/txn/database.hpp"

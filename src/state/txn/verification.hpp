@@ -18,7 +18,7 @@ struct VerifiedTable {
 };
 
 /// Reads all tables, including the reserved one, and returns those of the application. Errors: damaged, which
-/// Store::damage() then returns too; closed if it was cancelled; or an error of LMDB. Thread: any.
+/// Disk::damage() then returns too; closed if it was cancelled; or an error of LMDB. Thread: any.
 [[nodiscard]] Result<std::vector<VerifiedTable>> verify_tables(const ReadTxn& txn, const files::Cancelled& cancelled);
 
 }  // namespace flotilla::state

@@ -12,8 +12,8 @@
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
-#include "base/command_label.hpp"
-#include "base/declarations.hpp"
+#include "commands/command_label.hpp"
+#include "commands/declarations.hpp"
 #include "flotilla/command.hpp"
 #include "state/access/token_rows.hpp"
 #include "state/rows/failed_timers.hpp"

@@ -16,14 +16,14 @@
 #include <vector>
 
 #include "base/random.hpp"
+#include "engine/lmdb/catalog.hpp"
+#include "engine/lmdb/lmdb.hpp"
+#include "engine/lmdb/writes.hpp"
 #include "flotilla/command.hpp"
 #include "flotilla/options.hpp"
 #include "flotilla/txn.hpp"
 #include "flotilla/write.hpp"
 #include "state/access/permissions.hpp"
-#include "state/lmdb/catalog.hpp"
-#include "state/lmdb/lmdb.hpp"
-#include "state/lmdb/writes.hpp"
 #include "state/rows/checksums.hpp"
 #include "state/txn/environment.hpp"
 #include "state/txn/kept_views.hpp"
@@ -37,8 +37,15 @@
 #include "state/values/stored_schema.hpp"
 
 namespace flotilla::state {
-struct DeferredReferences;  // state/tables/references.hpp
-}
+
+/// What the declared tables must still check when a command has succeeded.
+struct DeferredCheck {
+  virtual ~DeferredCheck() = default;
+  /// Throws if the command must fail instead.
+  virtual void check(WriteTxn& txn) = 0;
+};
+
+}  // namespace flotilla::state
 
 namespace flotilla::detail {
 
@@ -83,10 +90,10 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
     std::string caveat;
     std::string cut_table;  ///< the table of the caveat
     state::TableParts spoiled;
-    std::shared_ptr<state::DeferredReferences> references;
+    std::shared_ptr<state::DeferredCheck> deferred_check;
   };
   const Findings& findings() const noexcept { return findings_; }
-  std::shared_ptr<state::DeferredReferences>& references() noexcept { return findings_.references; }
+  std::shared_ptr<state::DeferredCheck>& deferred_check() noexcept { return findings_.deferred_check; }
   /// Notes that the command has met something which a migration or the end of an upgrade will change.
   void came_too_early() noexcept { findings_.is_early = true; }
   /// This program cannot give the entry the effect that it has on the voters, so the member treats it like an unknown command.

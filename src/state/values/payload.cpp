@@ -4,7 +4,7 @@
 
 #include "base/assert.hpp"
 #include "base/codec.hpp"
-#include "base/command_label.hpp"
+#include "commands/command_label.hpp"
 #include "flotilla/command.hpp"
 
 namespace flotilla::state {

@@ -86,7 +86,7 @@ std::optional<CommandPayload> decode_command(std::string_view payload);
 /// The name in a command payload; empty if the payload is malformed.
 std::string_view command_name(std::string_view payload);
 
-/// The shapes of the parameters of typed commands (flotilla/shape.hpp), by the labels of the commands.
+/// The shapes of the parameters of typed commands (flotilla/detail/type_info.hpp), by the labels of the commands.
 using Shapes = std::map<std::string, std::string, std::less<>>;
 
 /// Registers a session of one run of a member. This ends all earlier sessions of that member.

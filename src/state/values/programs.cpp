@@ -6,9 +6,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "base/command_label.hpp"
-#include "base/declarations.hpp"
-#include "flotilla/detail/type_text.hpp"
+#include "commands/command_label.hpp"
+#include "commands/declarations.hpp"
+#include "encoding/type_writer.hpp"
+#include "flotilla/detail/type_info.hpp"
 #include "flotilla/encoding.hpp"
 #include "state/values/run_notes.hpp"
 

@@ -37,7 +37,7 @@ struct ProgramNotes {
   TableParts widening = {};                                         ///< layouts that make an integer wider
   TableParts losing = {};  ///< lossy layouts that were seen to discard data, at this start or an earlier one
 
-  /// Returns the notes that follow from the program alone. OwnProgram adds those that depend on the data.
+  /// Returns the notes that follow from the program alone. Program adds those that depend on the data.
   static ProgramNotes of(const Commands& commands);
   /// Returns nullopt if the member has recorded none, as with a program without types.
   static std::optional<ProgramNotes> in(const Shapes& shapes);

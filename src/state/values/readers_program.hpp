@@ -4,7 +4,7 @@
 #include <memory>
 #include <mutex>
 
-#include "flotilla/detail/declaration.hpp"
+#include "flotilla/detail/catalog_view.hpp"
 
 namespace flotilla::state {
 
@@ -14,7 +14,7 @@ struct ReadersProgram {
 
   const decltype(detail::Declarations::tables) tables;
   std::once_flag has_cache;
-  std::shared_ptr<void> cache;  ///< of lib/sql; it refers to `tables`
+  std::unique_ptr<detail::StatementCache> cache;  ///< it refers to `tables`
 };
 
 }  // namespace flotilla::state

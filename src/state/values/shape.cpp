@@ -5,11 +5,11 @@
 
 #include <fmt/format.h>
 
-#include "base/command_label.hpp"
-#include "base/declarations.hpp"
 #include "base/printable.hpp"
+#include "commands/command_label.hpp"
+#include "commands/declarations.hpp"
 #include "flotilla/detail/cause.hpp"
-#include "flotilla/shape.hpp"
+#include "flotilla/typed.hpp"
 
 namespace flotilla::state {
 
@@ -296,6 +296,11 @@ Error wrong_argument(std::size_t number, std::string_view shape, std::string_vie
     if (auto checked = parsed->check({&argument, 1}, number); !checked) return checked.error();
   }
   return {Errc::invalid_argument, fmt::format("argument {} does not fit the type of its parameter", number)};
+}
+
+Result<Bytes> wrong_arguments(const Args& args, TypeList parameters, std::size_t wrong) {
+  if (wrong == 0) return fail(args.expect(parameters.size).error());
+  return fail(wrong_argument(wrong, shape_of({&parameters.types[wrong - 1], 1}), args[wrong - 1]));
 }
 
 }  // namespace flotilla::detail

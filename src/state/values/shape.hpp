@@ -1,5 +1,5 @@
 // Decides whether a program can decode the arguments of a call, from the shape of its parameters
-// (flotilla/shape.hpp). The answer is the same as that of the typed command's own decoding.
+// (flotilla/detail/type_info.hpp). The answer is the same as that of the typed command's own decoding.
 #pragma once
 
 #include <cstddef>

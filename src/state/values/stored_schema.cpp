@@ -7,7 +7,7 @@
 
 #include "base/assert.hpp"
 #include "base/codec.hpp"
-#include "base/declarations.hpp"
+#include "commands/declarations.hpp"
 #include "flotilla/encoding.hpp"
 
 namespace flotilla::state {

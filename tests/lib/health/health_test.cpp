@@ -153,6 +153,17 @@ TEST_CASE("a member with the wrong secret does not advise a recovery, because th
   CHECK(health.problems[0].next.find("flotilla recover") == std::string::npos);
 }
 
+TEST_CASE("nobody is told to recover or replace members that only run another release") {
+  Cluster cluster;
+  cluster.answers[2].status = fail(Errc::version_unsupported, "runs an earlier release");
+  says(assess(cluster.answers), "It runs, so do not replace it. Start it with the same release");
+  cluster.answers[1].status = cluster.answers[2].status;
+  cluster.lose_leader();
+  const Health health = assess(cluster.answers);
+  says(health, "Start all members with the same release.");
+  CHECK(health.problems[0].next.find("flotilla recover") == std::string::npos);
+}
+
 TEST_CASE("two empty directories out of three cannot be repaired by a restart") {
   Cluster cluster;
   cluster.wipe(1);

@@ -425,7 +425,7 @@ TEST_CASE("a revocation cuts off a listing, a backup and a half-sent event") {
   const std::string ann = server.token("ann", {.read = {"t", "large"}, .administer = true});
   Gate gate;
   for (unsigned i = 0; i < Options().service_threads; ++i)
-    detail::run_long_read(server.db(), gate.waiter(), [](const Result<void>&) {});
+    detail::Host(server.db()).run_long_read(gate.waiter(), [](const Result<void>&) {});
   REQUIRE(gate.holds(Options().service_threads));
   Connection listing(server, "GET", "/tables/t", ann);
   Connection backup(server, "GET", "/backup", ann);

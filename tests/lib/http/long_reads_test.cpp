@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "db/threads/job_queue.hpp"
-#include "flotilla/detail/long_jobs.hpp"
+#include "flotilla/detail/host.hpp"
 #include "lib/http_server.hpp"
 #include "redis/keyspace/space.hpp"
 #include "redis/redis_server.hpp"
@@ -24,7 +24,7 @@ class Occupation {
   explicit Occupation(DB& db) {
     const auto wait = [end = end_.get_future().share()] { end.wait(); };
     for (unsigned i = 0; i < Options().service_threads; ++i)
-      detail::run_long_read(db, wait, [](const Result<void>&) {});
+      detail::Host(db).run_long_read(wait, [](const Result<void>&) {});
   }
 
  private:
@@ -33,7 +33,7 @@ class Occupation {
 
 Result<Backup> backup_to_send(DB& db) {
   std::promise<Result<Backup>> made;
-  detail::make_backup_to_send(db, [&](Result<Backup> backup) { made.set_value(std::move(backup)); }, {});
+  detail::Host(db).make_backup_to_send([&](Result<Backup> backup) { made.set_value(std::move(backup)); }, {});
   return made.get_future().get();
 }
 

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "flotilla/detail/long_jobs.hpp"
+#include "flotilla/detail/host.hpp"
 #include "flotilla/model.hpp"
 #include "lib/http_server.hpp"
 

@@ -9,7 +9,7 @@
 #include "lib/sql/shop.hpp"
 #include "model/remote.hpp"
 #include "sql/results.hpp"
-#include "sql/typing.hpp"
+#include "sql/typing/typing.hpp"
 #include "state/txn/query_scope.hpp"
 
 namespace flotilla::sql_test::safety {

@@ -1,7 +1,7 @@
 // A live query must show what a new call would. Simulated members have no DB, so this runs a query again for the same
 // reasons as db::LiveQueries, and only for those.
 #include "lifecycle/table_part.hpp"
-#include "state/schema/schema_access.hpp"
+#include "schema/declared/schema_access.hpp"
 #include "state/txn/query_scope.hpp"
 
 namespace flotilla::lifecycle::live_queries {

@@ -12,8 +12,8 @@
 #include "journal/journal.hpp"
 #include "lifecycle/archived_cluster.hpp"
 #include "repair/archive_restore.hpp"
+#include "schema/migration/steps.hpp"
 #include "state/access/consumer_rows.hpp"
-#include "state/migration/steps.hpp"
 
 namespace flotilla::lifecycle::warehouse {
 

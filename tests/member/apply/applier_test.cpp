@@ -39,7 +39,7 @@ state::Applied receive_snapshot(state::Directory& directory) {
       std::vector{entry_of(1, raft::EntryType::configuration, SharedBytes(raft::encode(configuration))),
                   entry_of(2, raft::EntryType::session, SharedBytes(state::encode_session({NodeId{1}, 1, session}))),
                   append(3, 1, "a"), append(4, 2, "b")}));
-  const auto copy = store->copy(other / "copy").value();
+  const auto copy = store->disk().copy(other / "copy").value();
   auto writer = state::SnapshotWriter::create({directory.incoming(), copy.bytes(), copy.hash(), false}).value();
   REQUIRE(writer.write(copy.read(0, copy.bytes()).value()));
   return writer.finish().value();

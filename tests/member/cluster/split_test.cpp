@@ -65,7 +65,7 @@ class Site {
         state::Store::open({.directory = source->options().data_dir / "state", .map_size = source->options().map_size},
                            commands_)
             .value();
-    REQUIRE(store->backup(file, ClusterId{1, 1}, 0));
+    REQUIRE(store->disk().backup(file, ClusterId{1, 1}, 0));
     return file;
   }
   void restore(Machine& machine, const std::filesystem::path& file) {

@@ -73,15 +73,15 @@ TEST_CASE("the damage that a backup finds counts even if a compaction has replac
     put_balance(db);
   }
   const auto store = state::Store::open({.directory = directory / "data" / "state", .map_size = 64u << 20}, {}).value();
-  REQUIRE(store->compact_to(directory / "copy", 0));
+  REQUIRE(store->disk().compact_to(directory / "copy", 0));
   flip_balance(directory / "data");
   auto copy = store->open_compacted(directory / "copy").value();
   const auto change_over = [&] {
     if (copy) REQUIRE(store->adopt(*std::exchange(copy, nullptr), [] { return Result<void>(); }));
     return false;
   };
-  CHECK_FALSE(store->backup(directory / "backup", {}, 0, change_over));
-  CHECK(store->damage());
+  CHECK_FALSE(store->disk().backup(directory / "backup", {}, 0, change_over));
+  CHECK(store->disk().damage());
 }
 
 TEST_CASE("a compaction finds a value that has changed on the disk, and keeps the last sound checkpoint") {

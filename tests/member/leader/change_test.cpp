@@ -4,6 +4,7 @@
 
 #include "base/codec.hpp"
 #include "member/apply/agreement.hpp"
+#include "schema/program.hpp"
 #include "support/led_core.hpp"
 #include "support/store_fixture.hpp"
 #include "testing/sim_loop.hpp"
@@ -40,7 +41,8 @@ struct Leader {
     test::lead(core);
     apply(raft::EntryType::configuration, raft::encode(core.configuration()));
     for (const NodeId id : {one.id, other.id}) {
-      apply(raft::EntryType::session, state::encode_session({id, 1, id.value, store->command_labels()}));
+      apply(raft::EntryType::session,
+            state::encode_session({id, 1, id.value, state::Program(*store, {}).command_labels()}));
     }
   }
   void apply(raft::EntryType type, std::string payload) {

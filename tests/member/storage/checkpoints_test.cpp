@@ -45,7 +45,7 @@ class Rig {
       checkpoints_->tick();
       scheduler_.run_for(100ms);
     }
-    CHECK(checkpoints_->index() == store_->last_checkpoint().index);
+    CHECK(checkpoints_->index() == store_->disk().last_checkpoint().index);
     return checkpoints_->index().value;
   }
   const std::vector<Error>& faults() const { return faults_; }
@@ -222,10 +222,10 @@ TEST_CASE("apply pauses while a slow checkpoint lets the database file grow, and
     busy.submit(1000, 10'000, 10);
     busy.run_for(50s);
     CHECK_FALSE(busy.done());
-    CHECK(busy.store().file_bytes() < 5 * growth);
+    CHECK(busy.store().disk().file_bytes() < 5 * growth);
     busy.run_for(2min);
     CHECK(busy.done());
-    CHECK(busy.store().file_bytes() < 5 * growth);
+    CHECK(busy.store().disk().file_bytes() < 5 * growth);
   }
 }
 
@@ -277,11 +277,11 @@ TEST_CASE("an automatic buffer that scans do not want is emptied by the checkpoi
   REQUIRE(buffered > 500'000);
   busy.pause_disk(1s);
   write_for(20, 2);
-  CHECK(busy.store().buffer_usage().is_retiring);
+  CHECK(busy.store().disk().buffer_usage().is_retiring);
   CHECK(busy.status().buffered_bytes > buffered);
   write_for(60, 2);
   CHECK(busy.done());
-  CHECK(busy.store().buffer_usage().layer_bytes == 0);
+  CHECK(busy.store().disk().buffer_usage().layer_bytes == 0);
 }
 
 TEST_CASE("the file of a small database stays small when its rows are overwritten many times") {
@@ -291,7 +291,7 @@ TEST_CASE("the file of a small database stays small when its rows are overwritte
     busy.run_for(1s);
     REQUIRE(busy.done());
   }
-  CHECK(busy.store().file_bytes() < 14'000'000);
+  CHECK(busy.store().disk().file_bytes() < 14'000'000);
 }
 
 TEST_CASE("a checkpoint is a copy only if more pages were replaced than the database has") {
@@ -300,7 +300,7 @@ TEST_CASE("a checkpoint is a copy only if more pages were replaced than the data
     busy.submit(entries, 100, 100);
     busy.run_for(1s);
     busy.stall_disk(0s);
-    return busy.store().last_checkpoint().copy != 0;
+    return busy.store().disk().last_checkpoint().copy != 0;
   };
   CHECK_FALSE(is_copy_after(10));
   CHECK(is_copy_after(50'000));
@@ -360,8 +360,8 @@ TEST_CASE("a member whose map is smaller than map_size compacts before the datab
   const state::StoreOptions small{.directory = dir / "state", .map_size = 1u << 20, .sync = false};
   const auto store = state::Store::open(small, test::test_commands()).value();
   const Options larger;
-  const Options same{.map_size = store->map_bytes()};
-  for (std::uint64_t index = 1; store->file_bytes() <= store->map_bytes() / 2; ++index) {
+  const Options same{.map_size = store->disk().map_bytes()};
+  for (std::uint64_t index = 1; store->disk().file_bytes() <= store->disk().map_bytes() / 2; ++index) {
     CHECK_FALSE(member::IdleCompaction(loop, *store, larger).due({}));
     const raft::Entry entry = test::command_entry(index, "put", {std::to_string(index), std::string(8u << 20, 'x')});
     REQUIRE(store->apply({&entry, 1}));
@@ -387,11 +387,11 @@ TEST_CASE("a checkpoint counts only after the log is synced up to its index (E9)
   checkpoints.applied(10);
   checkpoints.tick();
   scheduler.run_for(1s);
-  CHECK(store->last_checkpoint().index == Index{0});
+  CHECK(store->disk().last_checkpoint().index == Index{0});
   REQUIRE(waiting.size() == 1);
   waiting[0]();
   scheduler.run_for(1s);
-  CHECK(store->last_checkpoint().index == Index{1});
+  CHECK(store->disk().last_checkpoint().index == Index{1});
 }
 
 TEST_CASE("a requested checkpoint includes everything applied so far, even if another one is running") {
@@ -428,7 +428,7 @@ TEST_CASE("a requested checkpoint includes everything applied so far, even if an
   sync(2);
   REQUIRE(results[1]);
   CHECK(*results[1]);
-  CHECK(store->last_checkpoint().index == Index{2});
+  CHECK(store->disk().last_checkpoint().index == Index{2});
   request(3);
   checkpoints.stop(Error(Errc::shutting_down));
   REQUIRE(results[2]);
@@ -471,9 +471,9 @@ TEST_CASE("a database grows less between two checkpoints if its disk has little 
   REQUIRE(store->apply({&entry, 1}));
   Options options;
   options.disk_reserve_bytes = 1;
-  CHECK(state::growth_allowed(*store, options) >= 8u << 20);
+  CHECK(store->disk().growth_allowed(options) >= 8u << 20);
   options.disk_reserve_bytes = std::size_t{1} << 60;
-  CHECK(state::growth_allowed(*store, options) == 4u << 20);
+  CHECK(store->disk().growth_allowed(options) == 4u << 20);
 }
 
 TEST_SUITE_END();

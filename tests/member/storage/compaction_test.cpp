@@ -295,7 +295,7 @@ TEST_CASE("a compacted copy is used only after the log is synced up to it (E9)")
   rig.scheduler.run_for(1s);
   REQUIRE(rig.done);
   REQUIRE(*rig.done);
-  CHECK(rig.store->last_checkpoint().index == Index{40});
+  CHECK(rig.store->disk().last_checkpoint().index == Index{40});
   rig.files.crash([] { return false; });
   rig.log = log::Log::open(rig.files, rig.log_options).value();
   CHECK(rig.log->last_index() == Index{40});
@@ -371,12 +371,12 @@ TEST_CASE("a compaction that runs out of memory fails, but does not stop the mem
 TEST_CASE("a compaction does not hide damage that is found while it runs") {
   Rig rig;
   while (!rig.copied()) REQUIRE_FALSE(rig.step(1));
-  rig.store->record_damage(Error(Errc::damaged, "a wrong checksum"));
+  rig.store->disk().record_damage(Error(Errc::damaged, "a wrong checksum"));
   rig.scheduler.run_for(1s);
   REQUIRE(rig.done);
   REQUIRE_FALSE(*rig.done);
   CHECK(rig.done->error() == Errc::damaged);
-  CHECK(rig.store->damage());
+  CHECK(rig.store->disk().damage());
 }
 
 TEST_CASE("a compaction that is aborted at any step leaves exactly one database") {
@@ -412,19 +412,19 @@ TEST_CASE("a late checkpoint of the replaced database does not allow the log to 
   member::Checkpoints checkpoints(loop, loop, loop, *store, limits,
                                   {.sync_log = {}, .failed = [](const Error& error) { FAIL(error.message()); }});
   REQUIRE(store->apply(std::vector{put_entry(1)}));
-  REQUIRE(store->compact_to(directory.compacted(1), 0));
+  REQUIRE(store->disk().compact_to(directory.compacted(1), 0));
   const auto staged = directory.stage(directory.compacted(1)).value();
   const auto copy = store->open_compacted(staged.path).value();
   REQUIRE(store->apply(std::vector{put_entry(2)}));
   REQUIRE(copy->apply(std::vector{put_entry(2)}));
   checkpoints.applied(100);
   checkpoints.tick();
-  while (store->last_checkpoint().index != Index{2}) REQUIRE(scheduler.step());
+  while (store->disk().last_checkpoint().index != Index{2}) REQUIRE(scheduler.step());
   // The checkpoint is made, but the loop does not know it yet.
   REQUIRE(store->adopt(*copy, [&] { return directory.publish(staged); }));
   scheduler.run_for(1s);
   CHECK(checkpoints.index() == Index{1});
-  CHECK(store->last_checkpoint().index == Index{1});
+  CHECK(store->disk().last_checkpoint().index == Index{1});
 }
 
 TEST_CASE("if a full disk prevents the switch to the compacted copy, the old database continues and a retry succeeds") {
@@ -432,7 +432,7 @@ TEST_CASE("if a full disk prevents the switch to the compacted copy, the old dat
   auto directory = state::Directory::create(dir.path(), false).value();
   const auto store = open_store(directory.path());
   REQUIRE(store->apply(std::vector{put_entry(1)}));
-  REQUIRE(store->compact_to(directory.compacted(1), 0));
+  REQUIRE(store->disk().compact_to(directory.compacted(1), 0));
   const auto staged = directory.stage(directory.compacted(1)).value();
   const auto copy = store->open_compacted(staged.path).value();
   const auto refused = store->adopt(*copy, [] { return fail(Errc::disk_full, "no link"); });

@@ -388,7 +388,7 @@ struct Interrupted {
       entries.push_back(entry);
     }
     REQUIRE(store->apply(entries));
-    const auto copy = store->copy(other / "copy").value();
+    const auto copy = store->disk().copy(other / "copy").value();
     auto directory = state::Directory::open(options.data_dir, true).value();
     auto writer = state::SnapshotWriter::create({directory.incoming(), copy.bytes(), copy.hash(), true}).value();
     REQUIRE(writer.write(copy.read(0, copy.bytes()).value()));

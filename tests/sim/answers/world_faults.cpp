@@ -20,7 +20,7 @@ constexpr Duration operator_patience = 10s;
 /// Whether a voter has been removed since the last confirmed entry. It may have helped to confirm the next one.
 bool has_lost_voter(const member::Member& leader) {
   state::OwnVotes::Copy own;
-  leader.storage().store().votes().update(own);
+  leader.storage().store().machine().votes().update(own);
   const auto later = own.configurations->upper_bound(own.confirmed);
   if (later == own.configurations->begin()) return false;
   return std::ranges::any_of(std::prev(later)->second.members, [&](const MemberInfo& line) {
@@ -87,7 +87,7 @@ bool World::strike(Fault fault, Host& host) {
 /// may change a vote, or crash a member that is no longer allowed to abstain. These are known limits.
 bool World::may_lose_power(Host& host) {
   const datadir::DataDir& storage = host.machine->member().storage();
-  Index next = storage.store().last_checkpoint().index.next();
+  Index next = storage.store().disk().last_checkpoint().index.next();
   while (next <= storage.log().last_index()) {
     const auto entries = storage.log().read(next, 1U << 20);
     if (!entries) return false;

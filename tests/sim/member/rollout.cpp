@@ -5,9 +5,9 @@
 
 #include <fmt/format.h>
 
-#include "base/command_label.hpp"
+#include "commands/command_label.hpp"
 #include "flotilla/model.hpp"
-#include "state/migration/steps.hpp"
+#include "schema/migration/steps.hpp"
 
 namespace flotilla::sim {
 
@@ -82,7 +82,7 @@ bool Rollout::all_have_version_2() const {
     const std::uint64_t incarnation = one->status().incarnation;
     const auto knows = [&](const auto& other) { return other->known_incarnation(one->id()) == incarnation; };
     // The list also has voters that no longer exist.
-    const auto nodes = one->member().storage().store().nodes();
+    const auto nodes = one->member().storage().store().machine().nodes();
     const auto lists_it = [&](const auto& node) { return std::ranges::count(node.second, label) > 0; };
     if (!std::ranges::all_of(members_, knows) || !std::ranges::all_of(nodes->commands, lists_it)) return false;
   }

@@ -57,7 +57,7 @@ void World::check_journals() {
     if (!moment) return broken(fmt::format("entry {} cannot be restored: {}", index.value, moment.error().message()));
     ++counts_.restores;
     const auto store = state::Store::open({.directory = restored / "state", .map_size = 16U << 20}, {}).value();
-    if (store->damage() ||
+    if (store->disk().damage() ||
         (index == content.second && state::Store::content_hash(store->read().value()) != content.first))
       broken(fmt::format("the restore of entry {} has wrong data", index.value));
   }

@@ -73,7 +73,7 @@ TEST_CASE("many failed commands of a large session do not inflate the file") {
                                       {i % each == 0 ? "new" : "t", "k", "v"}, {9, 41 + i}));
     }
     CHECK(rig.apply(entries).value().size() < entries.size());
-    CHECK(rig.store().file_bytes() < 40u << 20);
+    CHECK(rig.store().disk().file_bytes() < 40u << 20);
   }
 }
 

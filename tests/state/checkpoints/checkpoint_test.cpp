@@ -48,8 +48,8 @@ void apply_next(Store& store, std::uint64_t count) {
 }
 
 Result<Index> copy_checkpoint(Store& store) {
-  const auto begun = store.begin_checkpoint().value();
-  return store.finish_checkpoint(
+  const auto begun = store.disk().begin_checkpoint().value();
+  return store.disk().finish_checkpoint(
       *begun, [] { return true; }, flotilla::state::CheckpointKind::copy);
 }
 
@@ -84,13 +84,13 @@ TEST_SUITE_BEGIN("state.checkpoint");
 TEST_CASE("after a crash the database returns to its checkpoint, and the log restores the rest") {
   Rig rig;
   REQUIRE(rig.command("put", {"t", "k", "1"}));
-  REQUIRE(rig.store().checkpoint());
-  CHECK(rig.store().last_checkpoint().index == Index{1});
+  REQUIRE(rig.store().disk().checkpoint());
+  CHECK(rig.store().disk().last_checkpoint().index == Index{1});
   REQUIRE(rig.command("put", {"t", "k", "2"}));
   rig.crash();
   rig.open();
   CHECK(rig.store().applied().index == Index{1});
-  CHECK(rig.store().last_checkpoint().index == Index{1});
+  CHECK(rig.store().disk().last_checkpoint().index == Index{1});
   CHECK(rig.table("t")->get("k") == "1");
   REQUIRE(rig.command("put", {"t", "k", "2"}));
   CHECK(rig.table("t")->get("k") == "2");
@@ -102,7 +102,7 @@ TEST_CASE("a start finds the checkpoint whichever later pages reached the disk, 
     CAPTURE(trial);
     Rig rig;
     apply_next(rig.store(), 1 + random() % 200);
-    REQUIRE(rig.store().checkpoint());
+    REQUIRE(rig.store().disk().checkpoint());
     std::uint64_t at_checkpoint = hash_of(rig.store());
     Index index = rig.store().applied().index;
     for (int losses = 0; losses < 3; ++losses) {
@@ -113,7 +113,7 @@ TEST_CASE("a start finds the checkpoint whichever later pages reached the disk, 
         moments.push_back(read_file(rig.data_file()));
       }
       if (random() % 2 == 0) {
-        REQUIRE(rig.store().checkpoint());
+        REQUIRE(rig.store().disk().checkpoint());
         index = rig.store().applied().index;
         at_checkpoint = hash_of(rig.store());
         moments = {read_file(rig.data_file())};
@@ -155,35 +155,35 @@ TEST_CASE("the pages of a checkpoint are reused only after the next checkpoint i
   Rig rig;
   const std::string value(2000, 'x');
   for (int i = 0; i < 200; ++i) REQUIRE(rig.command("put", {"t", std::to_string(i), value}));
-  REQUIRE(rig.store().checkpoint());
-  CHECK(rig.store().grown_bytes() == 0);
+  REQUIRE(rig.store().disk().checkpoint());
+  CHECK(rig.store().disk().grown_bytes() == 0);
   const auto churn = [&] {
     for (int i = 0; i < 200; ++i) REQUIRE(rig.command("put", {"t", std::to_string(i % 200), value}));
   };
   churn();
-  const std::uint64_t grown = rig.store().grown_bytes();
+  const std::uint64_t grown = rig.store().disk().grown_bytes();
   CHECK(grown > 100 * page_bytes);
   for (int round = 0; round < 20; ++round) {
-    REQUIRE(rig.store().checkpoint());
-    CHECK(rig.store().grown_bytes() == 0);
+    REQUIRE(rig.store().disk().checkpoint());
+    CHECK(rig.store().disk().grown_bytes() == 0);
     churn();
     // Replaced pages count even if the file does not grow.
-    CHECK(rig.store().grown_bytes() > 100 * page_bytes);
+    CHECK(rig.store().disk().grown_bytes() > 100 * page_bytes);
   }
-  CHECK(rig.store().file_bytes() < 10 * grown);
+  CHECK(rig.store().disk().file_bytes() < 10 * grown);
 }
 
 TEST_CASE("a read transaction that has ended does not keep pages from being reused") {
   Rig rig;
   const auto write_and_checkpoint = [&] {
     for (int i = 0; i < 100; ++i) REQUIRE(rig.command("put", {"t", "k", "v"}));
-    REQUIRE(rig.store().checkpoint());
+    REQUIRE(rig.store().disk().checkpoint());
   };
   for (int round = 0; round < 3; ++round) write_and_checkpoint();
   CHECK(rig.table("t")->get("k") == "v");
-  const std::uint64_t bytes = rig.store().file_bytes();
+  const std::uint64_t bytes = rig.store().disk().file_bytes();
   for (int round = 0; round < 5; ++round) write_and_checkpoint();
-  CHECK(rig.store().file_bytes() < 2 * bytes);
+  CHECK(rig.store().disk().file_bytes() < 2 * bytes);
 }
 
 TEST_CASE("after a checkpoint with a copy, pages are reused at once, and a start needs nothing from the data file") {
@@ -191,9 +191,9 @@ TEST_CASE("after a checkpoint with a copy, pages are reused at once, and a start
   for (int i = 0; i < 50; ++i) apply_next(rig.store(), 10);
   const std::uint64_t hash = hash_of(rig.store());
   REQUIRE(copy_checkpoint(rig.store()) == Index{500});
-  const std::uint64_t bytes = rig.store().file_bytes();
+  const std::uint64_t bytes = rig.store().disk().file_bytes();
   for (int i = 0; i < 1000; ++i) REQUIRE(rig.command("put", {"t", "k", "v"}));
-  CHECK(rig.store().file_bytes() <= bytes * 5 / 4);
+  CHECK(rig.store().disk().file_bytes() <= bytes * 5 / 4);
   for (const std::uint64_t left : {bytes, std::uint64_t{0}}) {
     rig.crash();
     write_file(rig.data_file(), std::string(left, 'x'));
@@ -218,7 +218,7 @@ TEST_CASE("a start from a copy removes an unfinished copy, and reuses pages at o
   rig.open();
   CHECK_FALSE(std::filesystem::exists(rig.options().directory / "checkpoint.2.mdb"));
   for (int i = 0; i < 1000; ++i) REQUIRE(rig.command("put", {"t", "k", "v"}));
-  CHECK(rig.store().file_bytes() < 1u << 20);
+  CHECK(rig.store().disk().file_bytes() < 1u << 20);
 }
 
 TEST_CASE("a missing or truncated copy is reported as damage, even if pages are not verified") {
@@ -253,9 +253,9 @@ TEST_CASE("whichever step of a copy fails, a start finds the previous checkpoint
     apply_next(*store, 10);
     REQUIRE(copy_checkpoint(*store));
     apply_next(*store, 10);
-    auto begun = store->begin_checkpoint().value();
+    auto begun = store->disk().begin_checkpoint().value();
     files.set_fault({.at = step, .from_then_on = true});
-    const auto done = store->finish_checkpoint(
+    const auto done = store->disk().finish_checkpoint(
         *begun, [] { return true; }, flotilla::state::CheckpointKind::copy);
     files.set_fault({});
     begun.reset();
@@ -270,10 +270,10 @@ TEST_CASE("whichever step of a copy fails, a start finds the previous checkpoint
 TEST_CASE("a checkpoint that is never finished changes nothing") {
   Rig rig;
   REQUIRE(rig.command("put", {"t", "k", "1"}));
-  REQUIRE(rig.store().checkpoint());
+  REQUIRE(rig.store().disk().checkpoint());
   REQUIRE(rig.command("put", {"t", "k", "2"}));
-  REQUIRE(rig.store().begin_checkpoint());
-  CHECK(rig.store().last_checkpoint().index == Index{1});
+  REQUIRE(rig.store().disk().begin_checkpoint());
+  CHECK(rig.store().disk().last_checkpoint().index == Index{1});
   rig.crash();
   rig.open();
   CHECK(rig.table("t")->get("k") == "1");
@@ -282,11 +282,11 @@ TEST_CASE("a checkpoint that is never finished changes nothing") {
 TEST_CASE("a checkpoint holds the state at its beginning, even if commands are applied before it is finished") {
   Rig rig;
   REQUIRE(rig.command("put", {"t", "k", "1"}));
-  auto begun = rig.store().begin_checkpoint().value();
+  auto begun = rig.store().disk().begin_checkpoint().value();
   for (int i = 2; i < 50; ++i) REQUIRE(rig.command("put", {"t", "k", std::to_string(i)}));
-  REQUIRE(rig.store().finish_checkpoint(*begun, [] { return true; }));
+  REQUIRE(rig.store().disk().finish_checkpoint(*begun, [] { return true; }));
   begun.reset();
-  CHECK(rig.store().last_checkpoint().index == Index{1});
+  CHECK(rig.store().disk().last_checkpoint().index == Index{1});
   for (int i = 50; i < 99; ++i) REQUIRE(rig.command("put", {"t", "k", std::to_string(i)}));
   rig.crash();
   rig.open();
@@ -397,7 +397,7 @@ TEST_CASE("only a missing or newly created database counts as unused") {
   auto store = Store::open(options, test_commands()).value();
   CHECK(flotilla::state::is_unused(options.directory).value());
   apply_next(*store, 2);
-  REQUIRE(store->checkpoint());
+  REQUIRE(store->disk().checkpoint());
   store.reset();
   CHECK_FALSE(flotilla::state::is_unused(options.directory).value());
   write_file(options.directory / "checkpoint", "x");
@@ -410,12 +410,12 @@ TEST_CASE("a database that is removed during a checkpoint can be written again")
     const StoreOptions options = options_in(dir.path() / "state");
     auto store = Store::open(options, test_commands()).value();
     apply_next(*store, 10);
-    auto begun = store->begin_checkpoint().value();
+    auto begun = store->disk().begin_checkpoint().value();
     std::filesystem::remove_all(dir.path() / "state");
-    REQUIRE_FALSE(store->finish_checkpoint(
+    REQUIRE_FALSE(store->disk().finish_checkpoint(
         *begun, [] { return true; }, kind));
     begun.reset();
-    REQUIRE(store->write_files_again());
+    REQUIRE(store->disk().write_files_again());
     store.reset();
     CHECK(Store::open(options, test_commands()).value()->applied().index == Index{10});
   }

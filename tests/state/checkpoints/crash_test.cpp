@@ -48,7 +48,7 @@ struct Got {
     if (!store->apply(entries)) ::_exit(1);
     got.applied = store->applied().index.value;
     if (random() % 4 != 0) continue;
-    if (!store->checkpoint()) ::_exit(1);
+    if (!store->disk().checkpoint()) ::_exit(1);
     got.checkpoint = store->applied().index.value;
   }
 }

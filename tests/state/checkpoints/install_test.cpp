@@ -52,10 +52,10 @@ TEST_CASE("open read transactions keep the old database when a snapshot is insta
   CHECK(before.index() == Index{2});
   CHECK(after.table("t").get("k") == "first");
   CHECK(after.index() == Index{3});
-  CHECK(target.store().readers() == 2);
+  CHECK(target.store().databases().readers() == 2);
   CHECK(target.names() == Names{"state", "state.2"});  // the old database has no name any more
   { const ReadTxn gone = std::move(before); }
-  CHECK(target.store().readers() == 1);
+  CHECK(target.store().databases().readers() == 1);
   // Read transactions of both databases outlive the store.
   target.close();
   CHECK(after.table("t").get("k") == "first");
@@ -79,9 +79,9 @@ TEST_CASE("after a snapshot is installed, entries that it includes are skipped a
 TEST_CASE("a snapshot includes the sessions, so calls still take effect once and their results are known (C3)") {
   Source source;
   Target target;
-  CHECK_FALSE(target.store().remembered(9));
+  CHECK_FALSE(target.store().machine().remembered(9));
   REQUIRE(target.install(target.receive(source.copy()).value()));
-  const auto remembered = target.store().remembered(9);
+  const auto remembered = target.store().machine().remembered(9);
   REQUIRE(remembered);
   REQUIRE(remembered->size() == 1);
   CHECK(remembered->at(0).call.sequence == 1);
@@ -139,7 +139,7 @@ TEST_CASE("whichever file call of an installation fails, the next start finds th
     flotilla::files::FaultyFileSystem files(flotilla::files::posix_file_system());
     Target target(files);
     REQUIRE(target.store().apply(std::vector{configuration_entry(1), command_entry(2, "put", {"t", "k", "old"})}));
-    REQUIRE(target.store().checkpoint());
+    REQUIRE(target.store().disk().checkpoint());
     const auto received = target.receive(copy).value();
     files.set_fault({.at = at});
     const bool installed = target.install(received).has_value();
@@ -160,7 +160,7 @@ TEST_CASE("an interruption leaves the old database until the link is replaced, a
   const SnapshotCopy copy = source.copy();
   Target target;
   REQUIRE(target.store().apply(std::vector{configuration_entry(1), command_entry(2, "put", {"t", "k", "old"})}));
-  REQUIRE(target.store().checkpoint());
+  REQUIRE(target.store().disk().checkpoint());
   std::string expected = "old";
   Names names{"state", "state.1"};
   SUBCASE("while the snapshot arrives") {
@@ -201,21 +201,21 @@ TEST_CASE("an interruption leaves the old database until the link is replaced, a
 TEST_CASE("an installed snapshot has a checkpoint that is marked as installed, until an entry is applied") {
   Source source;
   Target target;
-  CHECK_FALSE(target.store().last_checkpoint().installed);
+  CHECK_FALSE(target.store().disk().last_checkpoint().installed);
   REQUIRE(target.install(target.receive(source.copy()).value()));
-  CHECK(target.store().last_checkpoint().installed);
+  CHECK(target.store().disk().last_checkpoint().installed);
   target.crash();
-  CHECK(target.store().last_checkpoint().installed);
-  CHECK(target.store().last_checkpoint().index == Index{3});
-  CHECK(target.store().last_checkpoint().term == Term{1});
+  CHECK(target.store().disk().last_checkpoint().installed);
+  CHECK(target.store().disk().last_checkpoint().index == Index{3});
+  CHECK(target.store().disk().last_checkpoint().term == Term{1});
   // The log may still end before the snapshot. The simulator of members found this with seed 7178.
-  REQUIRE(target.store().checkpoint());
-  CHECK(target.store().last_checkpoint().installed);
+  REQUIRE(target.store().disk().checkpoint());
+  CHECK(target.store().disk().last_checkpoint().installed);
 
   REQUIRE(target.store().apply(std::vector{command_entry(4, "put", {"t", "k", "more"})}));
-  REQUIRE(target.store().checkpoint());
+  REQUIRE(target.store().disk().checkpoint());
   target.reopen();
-  CHECK_FALSE(target.store().last_checkpoint().installed);
+  CHECK_FALSE(target.store().disk().last_checkpoint().installed);
   CHECK(target.get("k") == "more");
 }
 
@@ -223,12 +223,12 @@ TEST_CASE("finishing a checkpoint of a replaced database changes nothing") {
   Source source;
   Target target;
   REQUIRE(target.store().apply(std::vector{configuration_entry(1)}));
-  const auto begun = target.store().begin_checkpoint().value();
+  const auto begun = target.store().disk().begin_checkpoint().value();
   REQUIRE(target.install(target.receive(source.copy()).value()));
-  CHECK(target.store().finish_checkpoint(
+  CHECK(target.store().disk().finish_checkpoint(
       *begun, [] { return true; }));  // the directory of the old database does not exist any more
-  CHECK(target.store().last_checkpoint().index == Index{3});
-  CHECK(target.store().last_checkpoint().installed);
+  CHECK(target.store().disk().last_checkpoint().index == Index{3});
+  CHECK(target.store().disk().last_checkpoint().installed);
   target.crash();
   CHECK(target.get("k") == "first");
 }
@@ -237,16 +237,16 @@ TEST_CASE("a checkpoint changes nothing if its database is replaced while it is 
   Source source;
   Target target;
   REQUIRE(target.store().apply(std::vector{configuration_entry(1)}));
-  const auto begun = target.store().begin_checkpoint().value();
+  const auto begun = target.store().disk().begin_checkpoint().value();
   bool replaced = false;
   const auto meanwhile = [&] {
     if (!std::exchange(replaced, true)) REQUIRE(target.install(target.receive(source.copy()).value()));
     return true;
   };
-  CHECK(target.store().finish_checkpoint(*begun, meanwhile, flotilla::state::CheckpointKind::copy) == Index{});
+  CHECK(target.store().disk().finish_checkpoint(*begun, meanwhile, flotilla::state::CheckpointKind::copy) == Index{});
   REQUIRE(replaced);
-  CHECK(target.store().last_checkpoint().index == Index{3});
-  CHECK(target.store().checkpoint());
+  CHECK(target.store().disk().last_checkpoint().index == Index{3});
+  CHECK(target.store().disk().checkpoint());
 }
 
 TEST_CASE("a missing or broken link to the database is reported") {

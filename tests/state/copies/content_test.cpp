@@ -6,8 +6,8 @@
 #include <random>
 
 #include "base/codec.hpp"
+#include "engine/lmdb/page.hpp"
 #include "state/copies/content.hpp"
-#include "state/lmdb/page.hpp"
 #include "state/support.hpp"
 
 using namespace state_test;
@@ -81,7 +81,7 @@ struct Worked {
         if (apart) args.emplace_back("apart");
         REQUIRE(store->apply(std::vector{command_entry(index, "work", args)}));
       }
-      REQUIRE(store->checkpoint());
+      REQUIRE(store->disk().checkpoint());
     }
   }
   MetaPage meta() const { return read_checkpoint(dir.path()).value().meta; }

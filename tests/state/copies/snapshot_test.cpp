@@ -57,7 +57,7 @@ TEST_CASE("a copy has no unused pages") {
       return Bytes();
     }));
   }
-  CHECK(source.copy().bytes() * 2 < source.store().file_bytes());
+  CHECK(source.copy().bytes() * 2 < source.store().disk().file_bytes());
 }
 
 TEST_CASE("a copy holds the state of one moment, even if commands are applied while it is made (F9)") {
@@ -83,7 +83,8 @@ TEST_CASE("a copy has the state of one entry, although each command replaces all
         static_cast<void>(txn.table("t").put(std::to_string(key), value(txn.index(), key)));
       return Bytes();
     }));
-    REQUIRE(source.store().checkpoint());  // otherwise, the pages of the last checkpoint would not be reused anyway
+    REQUIRE(
+        source.store().disk().checkpoint());  // otherwise, the pages of the last checkpoint would not be reused anyway
   };
   replace_all();
   const TempDir place;
@@ -91,7 +92,7 @@ TEST_CASE("a copy has the state of one entry, although each command replaces all
     std::atomic<bool> done = false;
     std::optional<Result<SnapshotCopy>> copy;
     std::thread copier([&] {
-      copy = source.store().copy(place.path() / "copy");
+      copy = source.store().disk().copy(place.path() / "copy");
       done = true;
     });
     while (!done) replace_all();
@@ -122,7 +123,7 @@ TEST_CASE("a copy has the pages in use, whatever they contain, and no others") {
     return Bytes();
   }));
   const TempDir place;
-  REQUIRE(source.store().backup(place.path() / "backup", {}, 0));
+  REQUIRE(source.store().disk().backup(place.path() / "backup", {}, 0));
   const auto file = flotilla::files::posix_file_system()
                         .open(place.path() / "backup", flotilla::files::FileSystem::Mode::read)
                         .value();
@@ -147,7 +148,8 @@ TEST_CASE("if any call fails, there is no copy and no backup, and the next attem
     for (bool struck = true; struck; ++call) {
       CAPTURE(call);
       files.set_fault({.at = call});
-      const auto done = backup ? source.store().backup(path, {}, 0) : source.store().copy(path).map([](const auto&) {});
+      const auto done =
+          backup ? source.store().disk().backup(path, {}, 0) : source.store().disk().copy(path).map([](const auto&) {});
       struck = files.struck();
       files.set_fault({});
       CHECK(done.has_value() == !struck);
@@ -167,14 +169,14 @@ TEST_CASE("a cancelled backup stops at its next read, leaves no file, and is not
   for (;; ++allowed) {
     CAPTURE(allowed);
     int reads = 0;
-    const auto done = source.store().backup(place.path() / "backup", {}, 0, [&] { return ++reads > allowed; });
+    const auto done = source.store().disk().backup(place.path() / "backup", {}, 0, [&] { return ++reads > allowed; });
     if (done) break;
     REQUIRE(done.error() == Errc::stopped);
     CHECK(reads == allowed + 1);
     CHECK(std::filesystem::is_empty(place.path()));
   }
   CHECK(allowed > 8);  // the copy needs fewer reads, so this has also cancelled the check
-  CHECK_FALSE(source.store().damage());
+  CHECK_FALSE(source.store().disk().damage());
 }
 
 TEST_CASE("a snapshot whose bytes differ from those that were sent is refused (F5)") {
@@ -216,7 +218,7 @@ TEST_CASE("a snapshot whose bytes differ from those that were sent is refused (F
 TEST_CASE("a snapshot that includes no log entry is refused") {
   Rig empty;
   TempDir place;
-  const auto copy = empty.store().copy(place.path() / "copy");
+  const auto copy = empty.store().disk().copy(place.path() / "copy");
   REQUIRE(copy);
   Target target;
   CHECK(target.receive(*copy).error() == Errc::damaged);
@@ -334,7 +336,7 @@ TEST_CASE("if the disk is nearly full, copies and snapshots are refused and leav
   constexpr std::uint64_t all = std::uint64_t{1} << 60;
   Source source;
   TempDir place;
-  CHECK(source.store().copy(place.path() / "copy", all).error() == Errc::disk_full);
+  CHECK(source.store().disk().copy(place.path() / "copy", all).error() == Errc::disk_full);
   CHECK(std::filesystem::is_empty(place.path()));
   Target target;
   CHECK(SnapshotWriter::create({target.directory().incoming(), 1, {}, true, all}).error() == Errc::disk_full);
@@ -381,7 +383,7 @@ TEST_CASE("a copy that fails leaves no file") {
   tight.rlim_cur = 64u << 10;
   const auto handler = std::signal(SIGXFSZ, SIG_IGN);
   REQUIRE(::setrlimit(RLIMIT_FSIZE, &tight) == 0);
-  const auto copy = source.store().copy(place.path() / "copy");
+  const auto copy = source.store().disk().copy(place.path() / "copy");
   ::setrlimit(RLIMIT_FSIZE, &before);
   static_cast<void>(std::signal(SIGXFSZ, handler));
   CHECK_FALSE(copy);
@@ -394,10 +396,10 @@ TEST_CASE("a database whose data is wrong is neither sent to another member nor 
   REQUIRE(rig.command("put", {"t", "k", "v"}));
   rig.store().fence(Errc::diverged);
   const TempDir dir;
-  const auto copy = rig.store().copy(dir.path() / "copy");
+  const auto copy = rig.store().disk().copy(dir.path() / "copy");
   REQUIRE_FALSE(copy);
   CHECK(copy.error() == Errc::diverged);
-  const auto backup = rig.store().backup(dir.path() / "backup", {}, 0);
+  const auto backup = rig.store().disk().backup(dir.path() / "backup", {}, 0);
   REQUIRE_FALSE(backup);
   CHECK(backup.error() == Errc::diverged);
   CHECK(std::filesystem::is_empty(dir.path()));

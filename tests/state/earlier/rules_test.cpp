@@ -48,7 +48,7 @@ struct Members : Rig {
   }
   Result<Bytes> old_command(std::string_view name) { return only(apply_call(name, 0)); }
   std::uint32_t format() {
-    const state::Environment& env = store().database()->environment();
+    const state::Environment& env = store().databases().get()->environment();
     const auto txn = state::lmdb::Txn::begin_read(env.handle()).value();
     std::string_view row;
     REQUIRE(state::Rows(txn.get(), env.reserved()).get(state::format_key, row) == 0);

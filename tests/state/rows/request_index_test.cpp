@@ -27,9 +27,9 @@ struct Indexed : Rig {
   using Rig::Rig;
 
   void create_index() {
-    REQUIRE(store().flush());
+    REQUIRE(store().disk().flush());
     const auto create = [](const state::Rows& rows) { return state::Requests().create_index(rows, tiny); };
-    REQUIRE(state::change_rows(store().database()->environment(), "create the index", create));
+    REQUIRE(state::change_rows(store().databases().get()->environment(), "create the index", create));
     reopen();
   }
   Entry entry(const std::string& id, std::uint64_t after = 0) {
@@ -65,7 +65,7 @@ TEST_CASE("results and digests are the same with a request index, from whichever
     for (std::uint64_t round = 0; round < 300; ++round) {
       if (round == switch_at) indexed.create_index();
       if (random.one_in(20)) indexed.reopen();
-      if (round % 20 == 0) REQUIRE(plain.store().checkpoint());
+      if (round % 20 == 0) REQUIRE(plain.store().disk().checkpoint());
       std::vector<Entry> entries;
       for (std::uint64_t left = 1 + random.below(random.one_in(10) ? 200 : 8); left > 0; --left) {
         time += random.below(random.one_in(500) ? 3000 : 3);
@@ -87,14 +87,14 @@ TEST_CASE("results and digests are the same with a request index, from whichever
       REQUIRE(indexed.store().applied().digest == plain.store().applied().digest);
     }
     CHECK(repeated > 500);
-    CHECK_FALSE(indexed.store().damage());
+    CHECK_FALSE(indexed.store().disk().damage());
   }
 }
 
 TEST_CASE("a batch whose commit fails leaves the request index as it was") {
   Indexed rig;
   rig.create_index();
-  const state::Environment& env = rig.store().database()->environment();
+  const state::Environment& env = rig.store().databases().get()->environment();
   flotilla::Random random(first_seed());
   state::Requests requests;
   std::map<std::string, std::uint64_t> committed;
@@ -166,7 +166,7 @@ TEST_CASE("a damaged row of the request index is reported, and no request runs t
       rig.time += 10;
       for (int i = 0; merges_first && i < 20; ++i) get("");  // the removals cause merges, without a lookup
       for (int i = 0; i < 103; ++i) CHECK(rig.count(std::to_string(i)) == std::to_string(i + 1));
-      CHECK(rig.store().damage());
+      CHECK(rig.store().disk().damage());
     }
   }
 }

@@ -69,7 +69,7 @@ TEST_CASE("a named request takes effect once, and repeating it from any session 
 
 TEST_CASE("a request is remembered after a restart, after a replay of the log, and in a copy of the database") {
   Named rig;
-  REQUIRE(rig.store().checkpoint());
+  REQUIRE(rig.store().disk().checkpoint());
   const Entry first = rig.entry("order 1", "count", {"t", "k"});
   REQUIRE(rig.apply({first}));
   rig.crash();
@@ -79,7 +79,7 @@ TEST_CASE("a request is remembered after a restart, after a replay of the log, a
   rig.reopen();
   CHECK(rig.count("order 1").value() == "1");
   const auto copy = rig.options().directory.parent_path() / "copy";
-  REQUIRE(rig.store().compact_to(copy, 0));
+  REQUIRE(rig.store().disk().compact_to(copy, 0));
   const auto other = rig.store().open_compacted(copy);
   REQUIRE(other);
   CHECK(Rig::only((*other)->apply(std::vector{rig.entry("order 1", "count", {"t", "k"})})).value() == "1");

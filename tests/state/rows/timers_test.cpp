@@ -1,5 +1,6 @@
 // Commands that run later.
 #include "state/rows/timers.hpp"
+#include "schema/program.hpp"
 
 #include <doctest/doctest.h>
 
@@ -52,11 +53,11 @@ TEST_SUITE_BEGIN("state.timers");
 
 TEST_CASE("timers are due in the order of their times, and each runs once") {
   Rig rig;
-  CHECK(rig.store().next_timer() == no_timer);
+  CHECK(rig.store().machine().next_timer() == no_timer);
   start(rig, 300, "c");
   start(rig, 100, "a");
   start(rig, 200, "b");
-  CHECK(rig.store().next_timer() == 100);
+  CHECK(rig.store().machine().next_timer() == 100);
   CHECK(due(rig, 99).empty());
   const auto two = due(rig, 200);
   REQUIRE(two.size() == 2);
@@ -69,7 +70,7 @@ TEST_CASE("timers are due in the order of their times, and each runs once") {
   CHECK(runs(rig, "a") == "1");
   CHECK(runs(rig, "b") == "1");
   CHECK(runs(rig, "c") == "0");
-  CHECK(rig.store().next_timer() == 300);
+  CHECK(rig.store().machine().next_timer() == 300);
 }
 
 TEST_CASE("a cancelled timer does not run, even if its command is already in the log") {
@@ -77,7 +78,7 @@ TEST_CASE("a cancelled timer does not run, even if its command is already in the
   const Bytes timer = start(rig, 100, "a");
   const auto commands = due(rig, 100);
   CHECK(cancel(rig, timer));
-  CHECK(rig.store().next_timer() == no_timer);
+  CHECK(rig.store().machine().next_timer() == no_timer);
   CHECK_FALSE(fire(rig, commands.at(0)));
   CHECK(runs(rig, "a") == "0");
   CHECK_FALSE(cancel(rig, timer));
@@ -109,7 +110,7 @@ TEST_CASE("a command that fails starts and cancels no timers") {
     return flotilla::fail(Errc::not_found, "changed my mind");
   });
   CHECK_FALSE(failed);
-  CHECK(rig.store().next_timer() == 100);
+  CHECK(rig.store().machine().next_timer() == 100);
   CHECK(due(rig, 100).size() == 1);
 }
 
@@ -117,10 +118,10 @@ TEST_CASE("timers are still there after a restart, and in a copy") {
   Rig rig;
   start(rig, 100, "a");
   rig.reopen();
-  CHECK(rig.store().next_timer() == 100);
+  CHECK(rig.store().machine().next_timer() == 100);
   const TempDir dir;
-  REQUIRE(rig.store().compact_to(dir.path() / "copy", 0));
-  CHECK(rig.store().open_compacted(dir.path() / "copy").value()->next_timer() == 100);
+  REQUIRE(rig.store().disk().compact_to(dir.path() / "copy", 0));
+  CHECK(rig.store().open_compacted(dir.path() / "copy").value()->machine().next_timer() == 100);
 }
 
 TEST_CASE("a timer that is too large fails its command with a reason") {
@@ -133,7 +134,7 @@ TEST_CASE("a timer that is too large fails its command with a reason") {
   CHECK(too_large.error().message().find("at most 1048576 bytes") != std::string::npos);
   CHECK_FALSE(rig.run([](WriteTxn& txn) -> Result<Bytes> { return txn.schedule(txn.time(), "count@2", {}); }));
   CHECK_FALSE(rig.run([](WriteTxn& txn) -> Result<Bytes> { return txn.schedule(txn.time(), "", {}); }));
-  CHECK(rig.store().next_timer() == no_timer);
+  CHECK(rig.store().machine().next_timer() == no_timer);
 }
 
 TEST_CASE("timers that cannot run yet do not hold up those behind them") {
@@ -169,7 +170,7 @@ TEST_CASE("a command that only starts a timer and then fails leaves no timer") {
     return flotilla::fail(Errc::not_found, "changed my mind");
   });
   CHECK_FALSE(failed);
-  CHECK(rig.store().next_timer() == no_timer);
+  CHECK(rig.store().machine().next_timer() == no_timer);
 }
 
 TEST_CASE("a timer for a time before 1970 is due at once") {
@@ -205,5 +206,5 @@ TEST_CASE("the command that cancels timers never displaces one of the applicatio
   CHECK(Rig(Commands().add("__cancel_timers", own)).command("__cancel_timers", {}).value() == "own");
   Commands full;  // the rig adds the last one
   for (unsigned version = 1; version < Commands::commands_max; ++version) full.add("own", version, own);
-  CHECK(Rig(full).store().command_labels().size() == Commands::commands_max);
+  CHECK(flotilla::state::Program(Rig(full).store(), {}).command_labels().size() == Commands::commands_max);
 }

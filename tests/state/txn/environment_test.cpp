@@ -12,6 +12,7 @@
 #include <random>
 #include <thread>
 
+#include "schema/program.hpp"
 #include "state/support.hpp"
 
 using namespace state_test;
@@ -98,23 +99,23 @@ TEST_CASE("a database that is already open in this process is refused, even unde
 
 TEST_CASE("read transactions are counted, their number is limited, and the age of the oldest is known") {
   Rig rig(test_commands(), [](StoreOptions& options) { options.readers_max = 3; });
-  CHECK(rig.store().readers() == 0);
-  CHECK(rig.store().oldest_reader_age().count() == 0);
+  CHECK(rig.store().databases().readers() == 0);
+  CHECK(rig.store().databases().oldest_reader_age().count() == 0);
   std::vector<ReadTxn> open;
   for (int i = 0; i < 3; ++i) open.push_back(rig.read());
-  CHECK(rig.store().readers() == 3);
+  CHECK(rig.store().databases().readers() == 3);
   CHECK(rig.store().read().error() == Errc::too_many_readers);
   open.erase(open.begin() + 1);
-  CHECK(rig.store().readers() == 2);
+  CHECK(rig.store().databases().readers() == 2);
   open.push_back(rig.read());
   CHECK(rig.store().read().error() == Errc::too_many_readers);
   const auto begun = std::chrono::steady_clock::now();
   while (std::chrono::steady_clock::now() - begun < std::chrono::milliseconds(5)) std::this_thread::yield();
-  CHECK(rig.store().oldest_reader_age().count() >= 5);
+  CHECK(rig.store().databases().oldest_reader_age().count() >= 5);
   ReadTxn moved = std::move(open.back());
   open.clear();
-  CHECK(rig.store().readers() == 1);
-  CHECK(rig.store().oldest_reader_age().count() < 10'000);
+  CHECK(rig.store().databases().readers() == 1);
+  CHECK(rig.store().databases().oldest_reader_age().count() < 10'000);
 }
 
 TEST_CASE("idle read transactions of many threads do not keep other threads from reading (G8)") {
@@ -155,10 +156,10 @@ TEST_CASE("the age of the oldest read transaction is found, whichever threads be
     for (int i = 0; i < 10; ++i) REQUIRE(rig.command("put", {"t", "k", value}));
     while (std::chrono::steady_clock::now() - begun < std::chrono::milliseconds(20)) std::this_thread::yield();
     begin(newest, !first_here);
-    CHECK(rig.store().pinned_bytes() > 9 * value.size());
-    CHECK(rig.store().oldest_reader_age().count() >= 20);
+    CHECK(rig.store().databases().pinned_bytes() > 9 * value.size());
+    CHECK(rig.store().databases().oldest_reader_age().count() >= 20);
     oldest.reset();
-    CHECK(rig.store().pinned_bytes() < 2 * value.size());
+    CHECK(rig.store().databases().pinned_bytes() < 2 * value.size());
     newest.reset();
   }
 }
@@ -167,26 +168,26 @@ TEST_CASE("pages that an open read transaction keeps from being reused are count
   Rig rig;
   const std::string value(40'000, 'x');  // pages of its own
   REQUIRE(rig.command("put", {"t", "k", value}));
-  CHECK(rig.store().pinned_bytes() == 0);
+  CHECK(rig.store().databases().pinned_bytes() == 0);
   {
     const ReadTxn first = rig.read();
-    const std::uint64_t before = rig.store().pinned_bytes();
+    const std::uint64_t before = rig.store().databases().pinned_bytes();
     std::uint64_t sum = before;
     for (int i = 0; i < 20; ++i) {
       REQUIRE(rig.command("put", {"t", "k", value}));
-      if (i == 10) sum = rig.store().pinned_bytes();
+      if (i == 10) sum = rig.store().databases().pinned_bytes();
     }
     CHECK(sum > before + 10 * value.size());
-    CHECK(rig.store().pinned_bytes() > sum + 9 * value.size());
-    CHECK(rig.store().pinned_bytes() < rig.store().file_bytes());
+    CHECK(rig.store().databases().pinned_bytes() > sum + 9 * value.size());
+    CHECK(rig.store().databases().pinned_bytes() < rig.store().disk().file_bytes());
     {
       const ReadTxn second = rig.read();  // only the oldest one matters
-      CHECK(rig.store().pinned_bytes() > sum + 9 * value.size());
+      CHECK(rig.store().databases().pinned_bytes() > sum + 9 * value.size());
     }
   }
-  CHECK(rig.store().pinned_bytes() == 0);
+  CHECK(rig.store().databases().pinned_bytes() == 0);
   const ReadTxn third = rig.read();
-  CHECK(rig.store().pinned_bytes() < 2 * value.size());
+  CHECK(rig.store().databases().pinned_bytes() < 2 * value.size());
 }
 
 TEST_CASE("more read transactions can be open than are kept for reuse") {
@@ -197,7 +198,7 @@ TEST_CASE("more read transactions can be open than are kept for reuse") {
     for (int i = 0; i < 200; ++i) open.push_back(rig.read());
     for (const ReadTxn& txn : open) CHECK(txn.table("t").get("k") == "v");
   }
-  CHECK(rig.store().readers() == 0);
+  CHECK(rig.store().databases().readers() == 0);
 }
 
 TEST_CASE("a read transaction does not change while commands are applied") {
@@ -235,7 +236,7 @@ TEST_CASE("a forked child cannot use the database, and does not affect its paren
     rig.close();
     return refused;
   }));
-  CHECK(rig.store().readers() == 1);
+  CHECK(rig.store().databases().readers() == 1);
   CHECK(cursor->valid());
   CHECK(rig.command("put", {"t", "k", "w"}));
   // The read transaction of the parent still has its slot, so LMDB does not reuse its pages.
@@ -306,12 +307,12 @@ TEST_CASE("the slot of a reader in another process that died is freed while comm
   REQUIRE(::write(go[1], &byte, 1) == 1);
   REQUIRE(::read(ready[0], &byte, 1) == 1);
   const auto grown = [&] {
-    const auto before = rig.store().file_bytes();
+    const auto before = rig.store().disk().file_bytes();
     for (int i = 0; i < 600; ++i) {
       REQUIRE(rig.command("put", {"t", "k", std::to_string(i)}));
-      if (i % 8 == 0) REQUIRE(rig.store().checkpoint());
+      if (i % 8 == 0) REQUIRE(rig.store().disk().checkpoint());
     }
-    return rig.store().file_bytes() - before;
+    return rig.store().disk().file_bytes() - before;
   };
   CHECK(grown() > 1'000'000);  // LMDB reuses no page that the reader could see
   REQUIRE(::kill(reader, SIGKILL) == 0);
@@ -353,13 +354,13 @@ TEST_CASE("a read transaction sees all changes and all tables of a batch, or non
     const std::string table = "t" + number;
     REQUIRE(rig.apply(
         {command_entry(2 * n - 1, "put", {table, "n", number}), command_entry(2 * n, "put", {"last", "n", number})}));
-    CHECK(rig.store().readers() <= 3);
+    CHECK(rig.store().databases().readers() <= 3);
   }
   while (seen < 10) std::this_thread::yield();
   stop = true;
   for (std::thread& thread : threads) thread.join();
   CHECK(bad == 0);
-  CHECK(rig.store().readers() == 0);
+  CHECK(rig.store().databases().readers() == 0);
 }
 
 TEST_CASE("a read transaction can be passed from thread to thread") {
@@ -372,22 +373,22 @@ TEST_CASE("a read transaction can be passed from thread to thread") {
     txn.reset();
   }).join();
   CHECK(found);
-  CHECK(rig.store().readers() == 0);
+  CHECK(rig.store().databases().readers() == 0);
 }
 
 TEST_CASE("a store reports the size of its file and the names of its commands") {
   Rig rig;
-  const auto before = rig.store().file_bytes();
+  const auto before = rig.store().disk().file_bytes();
   REQUIRE(rig.command("put", {"t", "k", std::string(1'000'000, 'x')}));
-  CHECK(rig.store().file_bytes() > before + 900'000);
-  CHECK(rig.store().file_bytes() == std::filesystem::file_size(rig.data_file()));
+  CHECK(rig.store().disk().file_bytes() > before + 900'000);
+  CHECK(rig.store().disk().file_bytes() == std::filesystem::file_size(rig.data_file()));
   // The file is longer than LMDB needs at the moment, but only once the values are small again.
-  CHECK(rig.store().file_bytes() < before + 1'100'000);
+  CHECK(rig.store().disk().file_bytes() < before + 1'100'000);
   REQUIRE(rig.command("put", {"t", "small", "x"}));
   std::ifstream file(rig.data_file(), std::ios::binary);
   file.seekg(-100'000, std::ios::end);
   CHECK(std::all_of(std::istreambuf_iterator<char>(file), {}, [](char byte) { return byte == 0; }));
-  const auto names = rig.store().command_names();
+  const auto names = flotilla::state::Program(rig.store(), {}).command_names();
   CHECK(std::is_sorted(names.begin(), names.end()));
   CHECK(std::binary_search(names.begin(), names.end(), "put"));
   CHECK_FALSE(std::binary_search(names.begin(), names.end(), "nobody"));

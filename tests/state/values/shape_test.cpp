@@ -7,7 +7,7 @@
 
 #include <doctest/doctest.h>
 
-#include "flotilla/shape.hpp"
+#include "flotilla/typed.hpp"
 #include "state/values/payload.hpp"
 
 namespace shape_test {

@@ -1,0 +1,109 @@
+// Internal: all that the servers in `lib` need from a member beyond the public DB. Applications must not use this header.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "flotilla/backup.hpp"
+#include "flotilla/db.hpp"
+
+namespace flotilla::detail {
+
+/// Returns true once the caller of a job has gone. Thread: any. It must not block. An empty function means that the caller stays.
+using Abandoned = std::function<bool()>;
+
+/// What a read transaction has seen. It stays valid after the transaction has ended.
+struct SeenState {
+  Index index;
+  std::uint64_t digest = 0;
+
+  static SeenState of(const ReadTxn& txn) { return {txn.index(), txn.digest()}; }
+};
+
+/// A view of a DB that costs nothing to make. Thread: any.
+class Host {
+ public:
+  explicit Host(DB& db) noexcept : db_(db) {}
+
+  // ---- Linearizable reads. After a read barrier, a local transaction may see newer writes that no majority has confirmed
+  // yet. So a server reads, and then holds its answer until that state is confirmed.
+
+  /// Whether an answer from this state may be given now. This is cheap, and usually true unless commands are running.
+  bool is_confirmed(const SeenState& seen) const;
+  /// Calls `done` once it is, as DB::barrier() does. Errors: those of barrier(); diverged if the member's database was replaced
+  /// first, so that the read must be repeated.
+  void when_confirmed(const SeenState& seen, std::function<void(Result<void>)> done,
+                      const CallOptions& call = {}) const;
+
+  // ---- Queries
+
+  /// These two work like DB::query(), but fail with `closed` once the caller has gone.
+  Result<model::Answer<Bytes>> run_query(std::string_view name, const std::vector<Bytes>& args,
+                                         const model::QueryOptions& options, const Abandoned& abandoned) const;
+  void start_query(std::string_view name, std::vector<Bytes> args, const model::QueryOptions& options,
+                   AnswerCompletion done, Abandoned abandoned) const;
+  /// Runs a query in the newest local state, and blocks this thread until that state is confirmed. After a barrier, that makes
+  /// the query linearizable.
+  Result<model::Answer<Bytes>> query_confirmed(std::string_view name, const std::vector<Bytes>& args,
+                                               const model::Caller& caller, const Abandoned& abandoned) const;
+  /// Registers a query on this member only, so it may answer from the member's memory. Lists of queries leave it out. `name`
+  /// begins with "__", so a token needs the permission `administer`. Destroying the result removes the query, and waits until
+  /// `run` is not running.
+  [[nodiscard]] std::shared_ptr<void> offer_query(const std::string& name, model::QueryFn run) const;
+
+  // ---- Long work, which must stay off the service threads. A member has one bounded queue for it. A job ends early with
+  // `overloaded` if the queue is full, with `closed` if its caller has gone, and with `shutting_down`. Its completion runs
+  // exactly once, on any thread or inside the call.
+
+  /// Runs `work` on another thread. `work` must own what it uses, because its caller may end first.
+  void run_long_read(std::function<void()> work, CompletionOf<void> done, Abandoned abandoned = {}) const;
+  /// Makes a backup for a client. A backup takes as much disk space as the data, so the next one waits until the Backup is
+  /// destroyed. Unless `consistency` is local, `done` waits until the data is confirmed. The caller is responsible for the barrier.
+  void make_backup_to_send(CompletionOf<Backup> done, Abandoned abandoned,
+                           Consistency consistency = Consistency::local) const;
+  /// Like run_long_read(), with a queue of its own for the handlers of an application's routes, which may block. A job that does
+  /// not begin within Options::command_timeout ends with `timeout`. The jobs of visitors, which are clients without a token, get
+  /// at most half of the threads and of the queue.
+  void run_handler(bool is_visitor, std::function<void()> work, CompletionOf<void> done, Abandoned abandoned) const;
+  /// Sets how many handlers may run at a time, and how many may wait. Call it before the first run_handler().
+  void limit_handlers(unsigned threads_max, unsigned waiting_max) const;
+
+  // ---- End users, which are clients with a sign-in and visitors of a route. The DB itself filters the errors of the commands
+  // and queries of a sign-in, so a server that passes its caller along needs none of this for those.
+
+  /// Returns the error as an end user may see it, and logs what it leaves out. The result passes unchanged a second time.
+  Error for_end_user(const Error& error) const;
+  /// The same if the caller is an end user. Other callers get the error as it is.
+  Error for_caller(const model::Caller& caller, const Error& error) const;
+  /// From now on, typed commands refuse an end user's argument that has a string which is not UTF-8.
+  void require_utf8_from_end_users() const;
+
+  // ---- Reports
+
+  /// Adds a request to Metrics::calls. Each name takes memory for good, so it must not come from the client.
+  /// A challenge is the 401 for a request without credentials. Each browser begins with one, so it is no recent failure.
+  void count_request(std::string_view route, unsigned status, bool is_challenge, std::chrono::nanoseconds time) const;
+  /// Gives a line to Options::log_sink.
+  void log(LogLevel level, std::string_view line) const;
+  /// Returns Options::request_memory, which clients that retry must know.
+  std::chrono::milliseconds request_memory() const;
+
+ private:
+  DB& db_;
+};
+
+/// Whether the caller has a sign-in, and sees the errors of its calls itself.
+bool is_end_user(const model::Caller& caller);
+/// Returns the same caller for calls that the application makes on its behalf. They get complete errors, and may pass any bytes.
+model::Caller through_application(const model::Caller& caller);
+/// Returns a random text by which an operator can find an end user's error in the log.
+std::string new_error_id();
+/// How many commands the calling thread has passed to any DB.
+std::uint64_t commands_of_this_thread();
+
+}  // namespace flotilla::detail

@@ -1,0 +1,228 @@
+// The phases of a start that bring the database from its checkpoint to the end of the committed log.
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/log_sink.hpp"
+#include "datadir/journal_marker.hpp"
+#include "datadir/journal_run.hpp"
+#include "datadir/layout.hpp"
+#include "datadir/phases.hpp"
+#include "datadir/plan.hpp"
+#include "datadir/program_check.hpp"
+#include "datadir/redo_owner.hpp"
+#include "datadir/replay.hpp"
+#include "datadir/skip.hpp"
+#include "journal/journal.hpp"
+#include "state/checkpoints/loaded.hpp"
+#include "state/txn/environment.hpp"
+
+namespace flotilla::datadir {
+namespace {
+
+constexpr std::size_t restore_bytes = 16u << 20;
+
+Result<BegunTrace> set_safeguards(const Surroundings& surroundings, const Options& options, Opened& opened) {
+  files::FileSystem& files = surroundings.files;
+  const Index checkpoint = opened.store->applied().index;
+  auto skipped = skip_at_start(files, options, *opened.log, checkpoint);
+  if (!skipped) return fail(skipped.error());
+  state::Safeguards& safeguards = opened.store->machine().safeguards();
+  safeguards.skipped = std::move(*skipped);
+  if (surroundings.trace_files == nullptr) return BegunTrace();
+  files::FileSystem& real = *surroundings.trace_files;
+  auto interruption = find_interruption(real, options.data_dir, *opened.log, checkpoint, safeguards.skipped);
+  BegunTrace begun = begin_trace(real, options, std::move(interruption), surroundings.boot, opened.log->last_index());
+  safeguards.trace = begun.trace;
+  return begun;
+}
+
+/// Redoing and replaying entries yields the records that the last run has not written.
+Result<void> begin_journal(const Surroundings& surroundings, const Options& options, Opened& opened) {
+  if (options.journal_dir.empty() && !awaits_archive(surroundings.files, options, *opened.store)) return {};
+  return attach_journal(surroundings, options, opened.identity, *opened.store, *opened.log).map([&](auto journal) {
+    opened.journal = std::move(journal);
+  });
+}
+
+/// Returns the database to where the last run has left it. Returns false if the records do not fit the database or the digests in
+/// the Raft log. They are void then, and the start must begin again.
+Result<bool> redo_records(files::FileSystem& files, const Options& options, Opened& opened) {
+  if (opened.store->disk().damage()) return true;
+  const auto redone = redo(options, *opened.store, *opened.log, *opened.redo_log, spooling_to(opened.journal.get()));
+  if (redone) return true;
+  const Error& error = redone.error();
+  if (state::lacks_space(error) || error == Errc::io_error || error == Errc::shutting_down) return fail(error);
+  log_line(options.log_sink, LogLevel::warning, "the redo log cannot be used, so the commands run again: {}",
+           error.message());
+  return void_redo_log(files, options.data_dir).map([] { return false; });
+}
+
+Result<raft::Restored> restore(const Opened& opened) {
+  const state::Applied& applied = opened.store->applied();
+  log::Log& log = *opened.log;
+  const auto& recovered = log.recovered();
+  raft::Restored restored{
+      .hard_state = recovered.hard_state,
+      .base_index = applied.index,
+      .base_term = applied.term,
+      .configuration = applied.configuration,
+      .configuration_index = applied.configuration_index,
+      .entries = {},
+      .commit_index = std::max(applied.index, std::min(recovered.commit_index, recovered.last_index)),
+      .applied_index = applied.index,
+      .first_index = recovered.first_index,
+      .time = applied.time,
+      .older_terms = log.terms_until(applied.index)};
+  if (is_unformed(opened)) {
+    restored.configuration = {};
+    restored.configuration_index = {};
+  }
+  for (Index next = applied.index.next(); next <= recovered.last_index;) {
+    auto entries = log.read(next, restore_bytes);
+    if (!entries) return fail(entries.error());
+    if (entries->empty()) return fail(Errc::damaged, fmt::format("entry {} is missing in the log", next.value));
+    next = entries->back().index.next();
+    restored.entries.insert(restored.entries.end(), std::make_move_iterator(entries->begin()),
+                            std::make_move_iterator(entries->end()));
+  }
+  return restored;
+}
+
+/// A caller may rely on what this member has computed in its last run, although this run cannot repeat that.
+void stand_by_last_vote(const Opened& opened) {
+  const auto& marks = opened.log->recovered().marks;
+  if (!marks.empty() && marks.back().index > opened.store->applied_index())
+    opened.store->machine().votes().stand_by(marks.back());
+}
+
+/// This program may be unable to run the commands whose effects it has redone, so a power loss must not take it back before them.
+Result<void> checkpoint_redone(Opened& opened) {
+  if (opened.store->disk().damage()) return {};  // the last checkpoint may still be sound
+  spooling_to(opened.journal.get())(true);
+  const auto done = opened.log->sync().and_then([&] { return opened.store->disk().checkpoint(); });
+  return !done && state::lacks_space(done.error()) ? Result<void>() : done;  // the running member tries again
+}
+
+/// A start whose program is refused does not get here. The identity remembers only the newest runs, and a supervisor may repeat
+/// such a start very often.
+Result<void> begin_next_run(const Surroundings& surroundings, const Options& options, Opened& opened) {
+  datadir::begin_run(opened.identity, surroundings.session);
+  pass_on_redo_log(surroundings.files, options, opened.identity);
+  return datadir::write_identity(surroundings.files, identity_path(options.data_dir), opened.identity);
+}
+
+/// Returns whether the member waits for a copy, because its data is damaged or was outvoted. No command may run on it.
+Result<bool> fence_wrong_data(files::FileSystem& files, const Options& options, Started& started) {
+  const auto damage = started.store->disk().damage();
+  const auto outvoted = files.exists(state::divergence_marker(started.directory->path()));
+  if (!outvoted) return fail(outvoted.error());
+  if (!damage && !*outvoted) return false;
+  auto restored = restore(started);
+  if (!restored) return fail(restored.error());
+  started.restored = std::move(*restored);
+  if (started.store->was_removed(started.identity.node_id)) return fail(removed(options.data_dir));
+  if (damage) started.store->disk().record_damage(*damage);  // the next start may not verify a file of this size
+  if (!started.newest_configuration().has_other_voters(started.identity.node_id)) {
+    if (damage) return fail(state::with_advice(*damage, started.directory->path()));
+    return fail(outvoted_alone(options.data_dir));
+  }
+  started.store->fence(Errc::diverged);
+  started.was_outvoted = !damage;
+  stand_by_last_vote(started);
+  started.needs_copy = Error(Errc::diverged, damage ? damaged_database(*damage) : std::string(outvoted_before));
+  return true;
+}
+
+/// Returns the last entry that this start may run.
+Index last_runnable(const BegunTrace& trace, Started& started) {
+  // The others may have made that entry fail, and this member learns of it only once it runs.
+  if (!started.abstention && started.store->applied().configuration.has_other_voters(started.identity.node_id) &&
+      trace.suspect > started.store->applied_index())
+    started.postponed = trace.suspect;
+  const Index left_out = started.abstention ? started.abstention->entry.index : started.postponed;
+  return left_out ? left_out.previous() : started.log->recovered().last_index;
+}
+
+/// Runs the committed entries up to `runnable`. If this program cannot, and another member can help, it sets `needs_copy`.
+Result<void> replay_committed(const Options& options, Index runnable, Started& started) {
+  Index last = std::min(started.log->recovered().known_committed(), runnable);
+  const Index checked = started.store->applied_index();
+  for (;;) {
+    if (auto fits = last > checked ? finish_program_check(started) : Result<void>(); !fits) return fail(fits.error());
+    const auto done = replay(options, *started.store, *started.log, last, spooling_to(started.journal.get()));
+    const bool needs_copy = !done && (done.error() == Errc::diverged || done.error() == Errc::unknown_command);
+    if (!done && !needs_copy) return fail(done.error());
+    if (started.store->was_removed(started.identity.node_id)) return fail(removed(options.data_dir));
+    auto restored = restore(started);
+    if (!restored) return fail(restored.error());
+    started.restored = std::move(*restored);
+    if (needs_copy) {
+      const bool diverged = done.error() == Errc::diverged;
+      if (!started.newest_configuration().has_other_voters(started.identity.node_id)) {
+        return fail(diverged ? done.error() : start_old_program(done.error()));
+      }
+      started.store->fence(diverged ? Errc::diverged : Errc::unknown_command);
+      started.needs_copy = done.error();
+      stand_by_last_vote(started);
+      return {};
+    }
+    if (started.store->applied_index() >= runnable || !started.is_alone()) break;
+    last = runnable;  // the whole log of an only voter is committed
+  }
+  return last > checked ? check_replayed(started) : Result<void>();
+}
+
+}  // namespace
+
+Result<Guarded> guard(const Start& start, Opened opened) {
+  const Options& options = start.options;
+  opened.store->join_votes(opened.identity.node_id, options.confirm_answers, votes_path(options.data_dir));
+  auto trace = set_safeguards(start.surroundings, options, opened);
+  if (!trace) return fail(trace.error());
+  if (auto begun = begin_journal(start.surroundings, options, opened); !begun) return fail(begun.error());
+  // The replay can take checkpoints, and it can add consumers.
+  if (auto kept = check_journal_continues(start.surroundings.files, options, *opened.store); !kept)
+    return fail(kept.error());
+  return Guarded{std::move(opened), std::move(*trace)};
+}
+
+Result<std::optional<Redone>> redo_last_run(const Start& start, Guarded guarded) {
+  Opened& opened = guarded.opened;
+  const Index checkpoint = opened.store->applied_index();
+  if (opened.has_records) {
+    const auto fitted = redo_records(start.surroundings.files, start.options, opened);
+    if (!fitted) return fail(fitted.error());
+    if (!*fitted) return std::optional<Redone>();
+    if (auto fits = check_program(opened, start.options, start.surroundings.deferred_rows_min); !fits)
+      return fail(fits.error());
+  }
+  return std::optional(Redone{std::move(guarded), checkpoint});
+}
+
+Result<Started> catch_up(const Start& start, Redone redone) {
+  files::FileSystem& files = start.surroundings.files;
+  const Options& options = start.options;
+  const BegunTrace& trace = redone.guarded.trace;
+  Started started{std::move(redone.guarded.opened)};
+  if (auto begun = started.is_new ? Result<void>() : begin_next_run(start.surroundings, options, started); !begun)
+    return fail(begun.error());
+  started.store->keep_redo_log(started.redo_log);
+  const auto abstention = abstain_at_start(files, options, *started.store, *started.log, trace.crashing);
+  if (!abstention) return fail(abstention.error());
+  started.abstention = *abstention;
+  const auto fenced = fence_wrong_data(files, options, started);
+  if (!fenced) return fail(fenced.error());
+  if (*fenced) return started;
+  const bool has_redone = started.store->applied_index() > redone.checkpoint;
+  if (auto done = replay_committed(options, last_runnable(trace, started), started); !done) return fail(done.error());
+  if (started.needs_copy) return started;
+  if (auto kept = check_journal_continues(files, options, *started.store); !kept) return fail(kept.error());
+  if (auto kept = has_redone ? checkpoint_redone(started) : Result<void>(); !kept) return fail(kept.error());
+  update_journal_marker(files, options);
+  return started;
+}
+
+}  // namespace flotilla::datadir

@@ -1,0 +1,1 @@
+engine_sources += files('direct_txn.cpp', 'lmdb_pairs.cpp', 'page_cursor.cpp')

@@ -1,0 +1,223 @@
+#include "schema/compatibility/semantic_check.hpp"
+
+#include <algorithm>
+#include <map>
+
+#include <fmt/format.h>
+
+#include "encoding/meaning.hpp"
+#include "encoding/type_tree.hpp"
+#include "schema/compatibility/edit_advice.hpp"
+#include "schema/compatibility/retyping.hpp"
+#include "schema/compatibility/type_check.hpp"
+#include "schema/declared/declared.hpp"
+#include "state/txn/txn_state.hpp"
+#include "state/values/row_errors.hpp"
+#include "state/values/shape.hpp"
+
+namespace flotilla::state {
+namespace {
+
+using Misreading = std::optional<std::string>;
+
+constexpr std::string_view keep_numbers =
+    "Leave existing enumerators and alternatives as they are, and add new ones at the end. Any other change needs a "
+    "model::layout() with functions, or model::was() for a key";
+constexpr std::string_view keep_numbers_in_file =
+    "Keep each type as it is, and add the new names of an enum at its end. For any other change, export the rows and "
+    "import them into a new table";
+
+/// The keys of a table, or its rows in one layout, with the meaning in which they were written and the one in which
+/// this program reads them.
+struct StoredPart {
+  const detail::TableDeclaration& table;
+  const StoredFormat* format;  ///< nullptr: the keys
+  std::string_view written;
+  std::string_view own;
+};
+
+/// Returns the meaning that `meanings` has for this part, or an empty text if it has none.
+std::string_view meaning_in(const Meanings& meanings, const StoredPart& part) {
+  const auto table = meanings.tables.find(part.table.name);
+  if (table == meanings.tables.end()) return {};
+  if (part.format == nullptr) return table->second.key;
+  const auto rows = table->second.rows.find(part.format->layout);
+  return rows == table->second.rows.end() ? std::string_view() : rows->second;
+}
+
+std::vector<StoredPart> stored_parts_of(const detail::TableDeclaration& table, const StoredTable& stored,
+                                        const SchemaNotes& notes) {
+  std::vector<StoredPart> parts;
+  if (stored.phase != StoredTable::Phase::recorded || table.formats.empty()) return parts;
+  parts.push_back({table, nullptr, stored.key_type, table.key_meaning});
+  for (const StoredFormat* format : {&stored.format, stored.previous ? &*stored.previous : nullptr}) {
+    const auto* const own = format == nullptr ? nullptr : find_format(table, format->layout);
+    if (own != nullptr) parts.push_back({table, format, format->row_type, own->row_meaning});
+  }
+  for (StoredPart& part : parts) {
+    // Release 1.1 may have recorded another type without updating the notes, so a meaning counts only if it matches the
+    // type.
+    const std::string_view noted = meaning_in(notes.meanings, part);
+    if (encoding::without_notes(noted) == part.written) part.written = noted;
+  }
+  return parts;
+}
+
+struct ComparedPart {
+  explicit ComparedPart(const StoredPart& part)
+      : written(TypeTree::parse(part.written).value_or(TypeTree())),
+        own(TypeTree::parse(part.own).value_or(TypeTree())),
+        change(encoding::compare_meanings(
+            written, own, fmt::format("the {} of {}", part.format == nullptr ? "keys" : "rows", part.table.name))) {}
+  ComparedPart(const ComparedPart&) = delete;
+  ComparedPart& operator=(const ComparedPart&) = delete;
+
+  const TypeTree written;
+  const TypeTree own;
+  encoding::MeaningChange change;
+};
+
+/// Passes each key or row of the part to `examine` as an encoded value, and returns its first finding.
+template <class Examine>
+Misreading search(const ReadTxn& txn, const StoredPart& part, const TypeTree& type, const Examine& examine) {
+  for (auto [key, row] : txn.table(part.table.name).all()) {
+    if (part.format != nullptr && detail::take_tag(row) != detail::tag_of_layout(part.format->layout)) continue;
+    const Misreading found = part.format == nullptr ? examine(type.value_of_key(key).value_or("")) : examine(row);
+    if (found) return fmt::format("{}, and the row {} has it", *found, key_text(part.table.key_type, key));
+  }
+  return std::nullopt;
+}
+
+/// Looks for a stored enumerator or alternative whose name now has another number. With `needs_names`, it also looks
+/// for one whose name is gone.
+Misreading misread_number(const ReadTxn& txn, const StoredPart& part, bool needs_names) {
+  ComparedPart compared(part);
+  encoding::MeaningChange::Numbers& numbers = compared.change.moved;
+  if (needs_names) numbers.merge(compared.change.removed);
+  if (numbers.empty()) return std::nullopt;
+  const Misreading found = search(txn, part, compared.written, [&](std::string_view value) {
+    Misreading problem;
+    encoding::each_number(compared.written, value, [&](const TypeTree& place, std::int64_t number) {
+      if (const auto at = numbers.find({&place, number}); at != numbers.end()) problem = at->second;
+    });
+    return problem;
+  });
+  return found ? Misreading(fmt::format("{}. {}", *found, keep_numbers)) : std::nullopt;
+}
+
+/// Looks for values that `writer` has stored and this program would misread. The stored schema may not show them,
+/// because a program can store new enumerators, alternatives and optional fields without a migration.
+Misreading misread_unrecorded(const ReadTxn& txn, const StoredPart& recorded, const ProgramNotes& writer) {
+  const StoredPart part{recorded.table, recorded.format, meaning_in(writer.meanings, recorded), recorded.own};
+  if (part.written.empty() || part.written == part.own || part.written == recorded.written) return {};
+  if (Misreading found = misread_number(txn, part, false)) return found;
+  if (part.format == nullptr || !incompatibility_of_rows(part.table.name, part.written, part.own)) return {};
+  const ComparedPart compared(part);
+  const auto known = TypeTree::parse(compared.change.conflict ? recorded.written : part.own);
+  const auto readable = known ? Shape::parse(known->shape()) : std::nullopt;
+  const auto written = Shape::parse(compared.written.shape());
+  if (!readable || !written) return {};
+  const Misreading found = search(txn, part, compared.written, [&](std::string_view row) -> Misreading {
+    if (!readable->problem_of(row) || written->problem_of(row)) return std::nullopt;
+    return fmt::format(
+        "the previous program has a field or an alternative in the rows of {} that this one lacks or has changed",
+        part.table.name);
+  });
+  return found ? Misreading(*found + ". Start a program that has it") : std::nullopt;
+}
+
+}  // namespace
+
+std::string rename_warning(const std::string& rename) {
+  return rename + ", which takes over its stored values. If it means something else, go back to the previous program";
+}
+
+TableChange change_of(const detail::TableDeclaration& table, const StoredTable& stored, const SchemaNotes& notes) {
+  TableChange all;
+  for (const StoredPart& part : stored_parts_of(table, stored, notes)) {
+    if (part.written == part.own) continue;
+    const ComparedPart compared(part);
+    const encoding::MeaningChange& change = compared.change;
+    all.is_any = all.is_any || part.format == nullptr || part.format == &stored.format;
+    if (change.conflict)
+      all.conflict = fmt::format("{}. {}", *change.conflict, table.is_from_file ? keep_numbers_in_file : keep_numbers);
+    // Released programs may turn their cents into a decimal, so only a table file is refused.
+    if (change.rescaled && table.is_from_file)
+      all.conflict = fmt::format("{}, which would change its values. {}", *change.rescaled, advice_on_file_rows);
+    all.renames.insert(all.renames.end(), change.renames.begin(), change.renames.end());
+  }
+  for (const StoredIndex& index : stored.indexes) {
+    const detail::IndexDeclaration* const own = find_index(table, index.name);
+    const bool is_used = own != nullptr && !own->is_dropped && index.phase != StoredIndex::Phase::removing;
+    all.is_any = all.is_any || (is_used && own->key_type != index.key_type);
+  }
+  return all;
+}
+
+Misreading missing_sequence(const detail::Declarations& program, const SchemaNotes& notes) {
+  for (const std::string& name : notes.meanings.sequences) {
+    if (program.sequences.contains(name)) continue;
+    return fmt::format(
+        "it has the sequence {}, which this program does not register. Under another name, a sequence would begin "
+        "again "
+        "at 1. Keep the name, or register the sequence as model::dropped() and migrate",
+        name);
+  }
+  return std::nullopt;
+}
+
+Misreading misread_rows(const ReadTxn& txn, const detail::Declarations& program, const ProgramNotes& writer,
+                        std::vector<std::string>& warnings) {
+  const auto& schema = detail::ReadTxnState::of(txn).catalog().schema;
+  if (!schema) return std::nullopt;
+  for (const auto& [name, table] : program.tables) {
+    const KnownTable* const known = schema->find(name);
+    if (known == nullptr || (needs_retyping(*table, *schema) && txn.table(name).empty())) continue;
+    const TableChange change = change_of(*table, known->stored, schema->notes());
+    if (change.conflict) return change.conflict;
+    for (const std::string& rename : change.renames) warnings.push_back(rename_warning(rename));
+    for (const StoredPart& part : stored_parts_of(*table, known->stored, schema->notes())) {
+      if (Misreading found = misread_number(txn, part, true)) return found;
+      if (Misreading found = misread_unrecorded(txn, part, writer)) return found;
+      const ComparedPart since({*table, part.format, meaning_in(writer.meanings, part), part.own});
+      for (const std::string& rename : since.change.renames) warnings.push_back(rename_warning(rename));
+      for (const auto& [number, text] : since.change.removed)
+        warnings.push_back(text + ". Do not give its number to another one while a row may have it");
+    }
+  }
+  return missing_sequence(program, schema->notes());
+}
+
+Misreading misread_timers(const ReadTxn& txn, const Commands& commands, const ProgramNotes& writer,
+                          const ProgramNotes& own, std::vector<std::string>& warnings) {
+  struct Disputed {
+    std::string why;
+    std::optional<Shape> harmless;  ///< arguments of this shape still have their meaning
+  };
+  std::map<std::string, Disputed, std::less<>> disputed;
+  for (const auto& [name, text] : own.parameters) {
+    const encoding::MeaningChange change = compare_parameters(writer, own, name);
+    for (const std::string& rename : change.renames) warnings.push_back(rename_warning(rename));
+    const auto& types = commands.all().at(name).rbegin()->second.types;
+    if (change.reshaped && types) disputed[name] = {*change.reshaped, Shape::parse(types->shape)};
+    if (change.conflict) disputed[name] = {*change.conflict, {}};
+  }
+  if (disputed.empty()) return std::nullopt;
+  constexpr std::size_t page = 64;
+  for (auto timers = txn.timers(page); !timers.empty(); timers = txn.timers(page, timers.back().id)) {
+    for (const ReadTxn::Timer& timer : timers) {
+      const auto at = disputed.find(timer.command);
+      if (at == disputed.end()) continue;
+      const std::vector<std::string_view> args(timer.args.begin(), timer.args.end());
+      const std::optional<Shape>& shape = at->second.harmless;
+      if (shape && shape->check(args)) continue;
+      return fmt::format(
+          "{}, but a timer waits with the old ones. Keep the command as it was, and give the new one another name. Or "
+          "start the previous program, and run `flotilla timers cancel --command {}`",
+          at->second.why, timer.command);
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace flotilla::state

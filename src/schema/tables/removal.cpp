@@ -1,0 +1,57 @@
+// The commands behind `flotilla put` and `flotilla del` for a declared table (FORMAT.md#corrections).
+#include <algorithm>
+#include <utility>
+
+#include "flotilla/model/corrections.hpp"
+#include "flotilla/model/errors.hpp"
+#include "schema/declared/schema_access.hpp"
+#include "schema/tables/references.hpp"
+#include "state/txn/table_access.hpp"
+
+namespace flotilla::detail {
+namespace {
+
+/// Returns the size of each recorded table, except for the partial copies that a move makes.
+RemovedRows sizes_of_recorded_tables(WriteTxn& txn) {
+  RemovedRows sizes;
+  if (state::running_schema() == nullptr) return sizes;
+  const state::StoredSchema::Tables& tables = state::running_schema()->tables();
+  for (const auto& [name, known] : tables) {
+    if (known->stored.phase == state::StoredTable::Phase::recorded) sizes.tables[name] = txn.table(name).size();
+  }
+  for (const auto& [name, known] : tables) {
+    if (known->stored.is_moving() && known->stored.step) sizes.tables.erase(known->stored.step->name);
+  }
+  return sizes;
+}
+
+}  // namespace
+
+Result<Bytes> run_removal(WriteTxn& txn, const Args& args, const std::function<bool()>& remove) {
+  const bool counts = rules_in_force().counts_removed_rows;
+  const bool is_dry_run = counts && args.size() == 2 && args[1] == dry_run_argument;
+  if (args.size() != 1 && !is_dry_run) return fail(Errc::invalid_argument, "use `flotilla del`");
+  RemovedRows removed = counts ? sizes_of_recorded_tables(txn) : RemovedRows();
+  if (!remove()) return Bytes(1, '\0');
+  if (!counts) return Bytes(1, '\1');
+  for (auto& [name, rows] : removed.tables) rows -= txn.table(name).size();
+  std::erase_if(removed.tables, [](const auto& table) { return table.second == 0; });
+  if (!is_dry_run) return '\1' + encode_value(removed);
+  state::DeferredReferences::of_command().check(txn);
+  return model::reject(removed);
+}
+
+void RowCommands::add_to(Commands& commands, std::string_view name, Closure table) const {
+  commands.add(put_row_command(name), 1, [*this, table](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    if (args.size() != 2 || !is_key(args[0])) return fail(Errc::invalid_argument, "use `flotilla put`");
+    put(table.get(), txn, args[0], args[1]);
+    return Bytes();
+  });
+  auto run = [*this, table = std::move(table)](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    if (args.empty() || !is_key(args[0])) return fail(Errc::invalid_argument, "use `flotilla del`");
+    return run_removal(txn, args, [&] { return remove(table.get(), txn, args[0]); });
+  };
+  commands.add_removing(remove_row_command(name), 1, std::move(run));
+}
+
+}  // namespace flotilla::detail

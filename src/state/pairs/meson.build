@@ -1,1 +1,0 @@
-state_sources += files('direct_txn.cpp', 'lmdb_pairs.cpp', 'page_cursor.cpp')

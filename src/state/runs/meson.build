@@ -1,1 +1,0 @@
-state_sources += files('entries.cpp', 'merged_runs.cpp', 'radix_sort.cpp', 'run_cursor.cpp', 'run_set.cpp')

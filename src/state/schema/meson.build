@@ -1,1 +1,0 @@
-state_sources += files('declared.cpp', 'rule_keys.cpp', 'schema_access.cpp')
