@@ -14,7 +14,7 @@ int main() {
     visits(txn).put(name, count);
     return count;
   });
-  flotilla::Options options{.data_dir = "hello.data", .auto_migrate = true};
+  flotilla::Options options{.data_dir = "hello.data"};
   auto db = flotilla::DB::open(options, commands).value();  // fails if the stored types are others
   const long visit = db.call(greet, "alice").value();       // on disk when call() returns
   std::cout << "hello, visit number " << visit << "\n";

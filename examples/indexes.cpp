@@ -31,7 +31,7 @@ void run_relocate(WriteTxn& txn, UserId id, const std::string& city) {
 int main() {
   Commands commands = model::correctable(users);  // lets an administrator use `flotilla put` and `flotilla del`
   commands.add(users).add(sign_up, run_sign_up).add(relocate, run_relocate);
-  DB db = DB::open({.data_dir = "indexes.data", .auto_migrate = true}, commands).value();
+  DB db = DB::open({.data_dir = "indexes.data"}, commands).value();
 
   for (const User& user : {User{"alice@example.com", "Oslo", 101}, User{"bob@example.com", "Oslo", 45},
                            User{"carol@example.com", "Oslo", 29}, User{"alice@example.com", "Lima", 29}}) {

@@ -4,7 +4,7 @@
 #include <flotilla/asio.hpp>
 #include <flotilla/command_line.hpp>
 #include <flotilla/flotilla.hpp>
-#include <flotilla/typed.hpp>
+#include <flotilla/model.hpp>
 
 using namespace flotilla;
 using namespace std::chrono_literals;
@@ -22,8 +22,8 @@ struct Lease {
   Bytes timer;
 };
 
-constexpr TableOf<JobId, Job> ready{"ready"};
-constexpr TableOf<JobId, Lease> leased{"leased"};
+constexpr auto ready = model::table<JobId, Job>("ready");
+constexpr auto leased = model::table<JobId, Lease>("leased");
 
 constexpr Command<JobId(std::string)> submit{"submit"};
 constexpr Command<Job(std::chrono::milliseconds)> claim{"claim"};
@@ -49,7 +49,7 @@ Result<Job> run_claim(WriteTxn& txn, std::chrono::milliseconds duration) {
 
 /// Returns false if the worker no longer holds the lease.
 bool run_finish(WriteTxn& txn, JobId id, int attempt) {
-  const std::optional<Lease> lease = leased(txn).get(id);
+  const auto lease = leased(txn).get(id);
   if (!lease || lease->job.attempt != attempt) return false;
   txn.cancel(lease->timer);
   return leased(txn).remove(id);
@@ -95,7 +95,7 @@ asio::awaitable<void> serve(DB& db, AsioStream client) {
 
 int main(int argc, char** argv) {
   Commands commands;
-  commands.add(submit, run_submit);
+  commands.add(ready, leased).add(submit, run_submit);
   // These only move or remove jobs. They must run even if the database is full, or the queue could never drain.
   commands.add_removing(claim, run_claim).add_removing(finish, run_finish).add_removing(expire, run_expire);
   return run_command_line(argc, argv, commands, [](DB& db) {

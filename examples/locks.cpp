@@ -3,7 +3,7 @@
 #include <thread>
 
 #include <flotilla/flotilla.hpp>
-#include <flotilla/typed.hpp>
+#include <flotilla/model.hpp>
 
 using namespace flotilla;
 using namespace std::chrono_literals;
@@ -15,10 +15,11 @@ struct Lock {
   LogTime expires;
 };
 
-constexpr TableOf<std::string, Lock> locks{"locks"};
-constexpr TableOf<std::string, std::string> plans{"plans"};
+constexpr auto locks = model::table<std::string, Lock>("locks");
+constexpr auto plans = model::table<std::string, std::string>("plans");
 
-constexpr Command<Lock(std::string, std::string, std::chrono::milliseconds)> acquire{"acquire"};
+constexpr Command<Lock(std::string, std::string, std::chrono::milliseconds)> acquire{"acquire", "name", "owner",
+                                                                                     "lease"};
 constexpr Command<bool(std::string, Token)> release{"release"};
 constexpr Command<bool(Token, std::string)> publish{"publish"};
 
@@ -33,7 +34,7 @@ Lock run_acquire(WriteTxn& txn, const std::string& name, const std::string& owne
 }
 
 bool holds(WriteTxn& txn, const std::string& name, Token token) {
-  const std::optional<Lock> lock = locks(txn).get(name);
+  const auto lock = locks(txn).get(name);
   return lock && lock->token == token && txn.time() < lock->expires;
 }
 
@@ -60,7 +61,7 @@ Token campaign(DB& db, const std::string& candidate, std::chrono::milliseconds l
 
 int main() {
   Commands commands;
-  commands.add(acquire, run_acquire).add(release, run_release).add(publish, run_publish);
+  commands.add(locks, plans).add(acquire, run_acquire).add(release, run_release).add(publish, run_publish);
   DB db = DB::open({.data_dir = "locks.data"}, commands).value();
 
   const Token alice = campaign(db, "alice", 1min);

@@ -6,13 +6,13 @@
 #include <sstream>
 
 #include <flotilla/asio.hpp>
-#include <flotilla/typed.hpp>
+#include <flotilla/model.hpp>
 
 using namespace flotilla;
 namespace asio = boost::asio;
 using asio::use_awaitable;
 
-constexpr TableOf<std::string, std::uint64_t> scores{"scores"};
+constexpr auto scores = model::table<std::string, std::uint64_t>("scores");
 constexpr Command<std::uint64_t(std::string, unsigned)> add_points{"add_points"};
 
 std::uint64_t run_add_points(WriteTxn& txn, const std::string& name, unsigned points) {
@@ -57,7 +57,7 @@ int main(int argc, char** argv) {
   if (argc < 3) return std::cerr << "usage: scores DIRECTORY OWN_ADDRESS [ADDRESS_OF_EACH_MEMBER...]\n", 64;
   Options options{.data_dir = argv[1], .listen = argv[2]};
   options.cluster.assign(argv + (argc > 3 ? 3 : 2), argv + argc);
-  DB db = DB::open(options, Commands().add(add_points, run_add_points)).value();
+  DB db = DB::open(options, Commands().add(scores).add(add_points, run_add_points)).value();
 
   const Result<void> serving = db.streams().default_service([&db](Stream stream) {
     AsioStream client(std::move(stream));

@@ -31,7 +31,8 @@ def public_names():
         text = header.read_text()
         names = re.findall(r"(?m)^(?:class|struct) (?:\[\[\w+\]\] )?(\w+) [^;\n]*\{", text)
         names += re.findall(r"(?m)^[\w\[][^(\n]* (\w+)\(", text)
-        for space in re.findall(r"(?m)^namespace (flotilla\S*)", text):
+        spaces = re.findall(r"(?m)^namespace (flotilla\S*)", text)
+        for space in spaces + (["flotilla::detail"] if "\nnamespace detail {" in text else []):
             yield from (mangled(f"{space}::{name}") for name in names)
 
 

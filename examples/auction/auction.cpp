@@ -125,7 +125,7 @@ Bids run_my_bids(model::Reader txn, const Bytes& next) {
 
 Commands commands() {
   Commands all;
-  all.add(lots, bids).add(open_lot, run_open_lot).add(bid, run_bid).add(close_lot, run_close_lot);
+  all.add(lots, lot_ids, bids, bid_ids).add(open_lot, run_open_lot).add(bid, run_bid).add(close_lot, run_close_lot);
   all.add(board, run_board).add(history, run_history).add(my_bids, run_my_bids);
   all.add(model::correctable(lots, bids));  // for `flotilla put` and `flotilla del`
   return all;

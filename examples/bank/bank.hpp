@@ -15,7 +15,7 @@ using Cents = std::int64_t;
 
 inline constexpr auto accounts = model::table<std::string, Cents>("accounts");
 inline constexpr Command<Cents(std::string, Cents)> deposit{"deposit"};
-inline constexpr Command<Cents(std::string, std::string, Cents)> transfer{"transfer"};
+inline constexpr Command<Cents(std::string, std::string, Cents)> transfer{"transfer", "from", "to", "cents"};
 
 /// Returns the new balance.
 inline Result<Cents> run_deposit(WriteTxn& txn, const std::string& to, Cents amount) {

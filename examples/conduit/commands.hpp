@@ -25,7 +25,7 @@ constexpr Command<ShownArticle(Draft)> publish{"blog.publish"};
 constexpr Command<ShownArticle(Text, Draft)> edit_article{"blog.edit_article"};
 constexpr Command<void(Text)> remove_article{"blog.remove_article"};
 constexpr Command<ShownArticle(Text, bool)> favor{"blog.favor"};
-constexpr Command<ShownComment(Text, Text)> add_comment{"blog.add_comment"};
+constexpr Command<ShownComment(Text, Text)> add_comment{"blog.add_comment", "slug", "body"};
 constexpr Command<void(Text, Id)> remove_comment{"blog.remove_comment"};
 
 inline Text slug_of(const Text& title, Id id) {

@@ -6,7 +6,7 @@
 int main() {
   constexpr std::uint32_t euro = 978;
   constexpr ledger::Id bank = 1, alice = 2, bob = 3;
-  flotilla::DB db = flotilla::DB::open({.data_dir = "ledger.data", .auto_migrate = true}, ledger::commands()).value();
+  flotilla::DB db = flotilla::DB::open({.data_dir = "ledger.data"}, ledger::commands()).value();
   db.call(ledger::open_accounts, {{bank, euro, true}, {alice, euro}, {bob, euro}}).value();
 
   const auto refused = db.call(ledger::book, {{101, bank, alice, 5000, euro},

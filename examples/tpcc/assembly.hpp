@@ -11,6 +11,7 @@ namespace tpcc {
 template <class Schema>
 Program program_without_tables() {
   flotilla::Commands commands;
+  commands.add(Schema::history_numbers);
   commands.add(new_order, run_new_order<Schema>);
   commands.add(payment, run_payment<Schema>);
   commands.add(delivery, run_delivery<Schema>);

@@ -11,7 +11,7 @@ namespace tpcc {
 
 template <class Schema>
 Scale run_choose_scale(WriteTxn& txn, const Scale& wanted) {
-  Schema::scale(txn).insert(0, wanted);
+  static_cast<void>(Schema::scale(txn).insert(0, wanted));
   return Schema::scale(txn).at(0);
 }
 
@@ -20,7 +20,7 @@ void run_load_goods(WriteTxn& txn, Id w, Id first) {
   auto stock = Schema::stock(txn);
   if (stock.contains({w, first})) return;
   const Scale scale = Schema::scale(txn).at(0);
-  Schema::warehouses(txn).insert(w, make_warehouse(scale, w));
+  static_cast<void>(Schema::warehouses(txn).insert(w, make_warehouse(scale, w)));
   const Id last = std::min(first + goods_per_command - 1, scale.items);
   for (Id item = first; item <= last; ++item) {
     if (w == 1) Schema::items(txn).put(item, make_item(item));

@@ -61,6 +61,7 @@ Settings settings_of(tpcc::Flags flags) {
       std::chrono::milliseconds(flags.number("--pause", 0, 0))};
   flags.expect_no_more();
   settings.options.command_timeout = 3s;  // the last member of a cluster waits this long before it can end
+  settings.options.auto_migrate = false;  // migrate() below sets the pace, and shows the progress
   if (settings.options.data_dir.empty()) throw std::invalid_argument("--data is missing");
   return settings;
 }

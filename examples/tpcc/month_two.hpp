@@ -43,8 +43,8 @@ struct Schema : Tables {
   static constexpr auto by_balance = model::index("by_balance", &Customer::balance);
   static constexpr auto with_tier =
       model::layout<CustomerV1, Customer>("with_tier", [](Customer& row) { row.tier = row.discount / 1000; });
-  static constexpr auto customers =
-      model::table<CustomerKey, Customer>("customer", of_district, by_name, by_balance, with_tier);
+  static constexpr auto customers = model::table<CustomerKey, Customer>("customer", of_district, by_name, by_balance,
+                                                                        model::renamed<"data", "notes">, with_tier);
 };
 
 }  // namespace tpcc::month_two

@@ -16,8 +16,8 @@ inline constexpr flotilla::Command<DeliveryOut(DeliveryIn)> delivery{"delivery"}
 /// Returns the scale of the database, which is the argument of the first call.
 inline constexpr flotilla::Command<Scale(Scale)> choose_scale{"choose_scale"};
 /// Takes a warehouse and the first of `goods_per_command` items.
-inline constexpr flotilla::Command<void(Id, Id)> load_goods{"load_goods"};
-inline constexpr flotilla::Command<void(Id, Id)> load_district{"load_district"};
+inline constexpr flotilla::Command<void(Id, Id)> load_goods{"load_goods", "warehouse", "first"};
+inline constexpr flotilla::Command<void(Id, Id)> load_district{"load_district", "warehouse", "district"};
 constexpr Id goods_per_command = 10'000;
 
 struct Program {

@@ -106,7 +106,8 @@ DeliveryOut run_delivery(WriteTxn& txn, const DeliveryIn& in) {
     Schema::new_orders(txn).remove(key);
     const Order order = Schema::orders(txn).update(key, [&](Order& row) { row.carrier = in.carrier; });
     Cents sum = 0;
-    for (auto [line_key, line] : Schema::lines(txn).prefix(in.w, d, key.o)) {
+    for (const auto& [line_key, stored] : Schema::lines(txn).prefix(in.w, d, key.o)) {
+      Line line = stored;
       sum += line.amount;
       line.delivered = time_of(txn);
       Schema::lines(txn).put(line_key, line);

@@ -260,7 +260,7 @@ auto async_command(TypedCalls<Database>& db, CallOf<R> call, Token&& token, Call
 template <class R, class... P>
 struct detail::AsyncCall<R(P...)> {
   template <class Database, class Token>
-  static auto start(Database& db, const Command<R(P...)>& command, const P&... args, Token&& token) {
+  static auto start(Database& db, const Command<R(P...)>& command, const Passed<P>&... args, Token&& token) {
     return async_command(db, command(args...), std::forward<Token>(token));
   }
 };

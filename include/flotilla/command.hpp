@@ -44,8 +44,6 @@ template <class R>
 struct CallOf;
 template <class R>
 class FutureOf;
-template <class K, class V>
-class TableOf;
 
 namespace model {
 struct Needs;  // model/needs.hpp
@@ -191,9 +189,8 @@ class Commands {
   ~Commands();
 
   /// Registers `run` as version 1 of the command `name`, which must be 1 to 128 bytes long and must not end in a suffix
-  /// such as "@2". If the same version is registered twice, the last function is used. DB::open() logs a warning
-  /// about it. To replace a standard command, add yours as version 2, because the log may have calls of version 1. If the
-  /// name or the version is invalid, or if `run` is empty, DB::open() fails.
+  /// such as "@2". To change a standard command, add yours as version 2, because the log may have calls of version 1.
+  /// DB::open() fails if the name or the version is invalid or already registered, or if `run` is empty.
   Commands& add(std::string name, CommandFn run);
   /// Registers one version of a command. Versions are numbered from 1 to version_max, and all take the same arguments.
   Commands& add(std::string name, unsigned version, CommandFn run);
@@ -263,18 +260,17 @@ class Commands {
   /// Registers a query that takes and returns bytes. Its name has 1 to 128 bytes, does not begin with "__", and may be
   /// that of a command too. DB::open() fails if two queries have the same name.
   Commands& add_query(std::string name, model::QueryFn run, std::optional<CommandTypes> types = {});
-  /// Registers all commands, queries and tables of `other`. For versions in both, the function of `other` is used.
+  /// Registers all commands, queries and tables of `other`.
   Commands& add(const Commands& other);
+  /// Does the same, but the commands of `other` take the place of those with the same name and version. Use it for a
+  /// test double, or for a function with exactly the same effects.
+  Commands& replace(const Commands& other);
 
   /// Collects the keys that a call will probably read or write; see prefetch().
   class Keys {
    public:
     /// Ignores a table that does not exist. Throws to end the hint once it has named enough keys; let that exception pass.
     void add(std::string_view table, std::string_view key) { add_key(table, key); }
-    template <class K, class V>
-    void add(const TableOf<K, V>& table, const std::type_identity_t<K>& key) {
-      add_key(table.name(), table.key(key));
-    }
     template <class Declared>
     requires is_declaration<Declared>
     void add(const Declared& table, const typename Declared::Key& key) { add_key(table.name(), table.key(key)); }
@@ -320,10 +316,9 @@ class Commands {
   Commands& insert(std::string name, unsigned version, Version added);
   /// Returns the versions of all commands, sorted by name.
   const std::map<std::string, Versions, std::less<>>& all() const noexcept { return commands_; }
-  /// Returns what was registered more than once: "transfer" for version 1 of a command, "transfer@2" for version 2.
-  const std::vector<std::string>& replaced() const noexcept { return replaced_; }
   /// Checks what was registered, as DB::open() does. Error: invalid_argument, if a name, a version or a function is
-  /// invalid, if there are more than commands_max versions, or if the declarations of tables contradict each other.
+  /// invalid, if a version is registered twice, if there are more than commands_max versions, or if the declarations of
+  /// tables contradict each other or need more names than a database has.
   [[nodiscard]] Result<void> check() const;
 
  private:
@@ -332,7 +327,6 @@ class Commands {
   const Version* version_of(std::string_view name, unsigned version) const;
 
   std::map<std::string, Versions, std::less<>> commands_;
-  std::vector<std::string> replaced_;
   /// All other fields, which can thus change without changing the size of this class.
   struct Rest;
   std::unique_ptr<Rest> rest_;  ///< nullptr until a command is added

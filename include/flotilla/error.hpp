@@ -27,18 +27,10 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <type_traits>
 #include <utility>
 
 #include "flotilla/version.h"
-
-// Makes the compiler warn about every ignored Result, including one from a future or from the application's own
-// function. Newer versions of tl::expected do that by themselves.
-#if !defined(TL_EXPECTED_HPP)
-namespace tl {
-template <class T, class E>
-class [[nodiscard]] expected;
-}
-#endif
 
 #include <tl/expected.hpp>
 
@@ -130,8 +122,8 @@ enum class Errc {
   removed = 46,
   /// The command took effect, but its result exceeded 64 KiB and was not kept. This happens if a request is repeated,
   /// or if this member received a copy of the database that already included the command. A typed call also gets this
-  /// code if its result is not of the declared type. During an upgrade that widens a column, it can also mean that the
-  /// command stored a number that was cut off. The message then names the row.
+  /// code if its result is not of the declared type. While only some voters have a new row type, it can also mean that
+  /// the command stored a row without a value that the old type cannot hold. The message then names the row.
   already_applied = 47,
   /// This member's directory is an older copy of itself, or a copy of it runs elsewhere. It lacks entries that the
   /// member acknowledged, so the member does not take part in the cluster. If a majority of the voters works, move the
@@ -237,9 +229,86 @@ inline CauseSet::CauseSet(const Error& inner) : bits(inner.causes_.bits) {}
 std::ostream& operator<<(std::ostream& out, const Error& error);
 
 /// A value or an Error. Test it with `if (result)`, then use `*result` or result.error(). value() throws if there is no
-/// value; a Result<void> has no value(). This library uses only functions that tl::expected shares with std::expected.
+/// value; a Result<void> has no value(). A temporary Result gives its value away instead of referring to it, so a loop
+/// such as `for (auto& one : db.call(list).value())` is safe. In all else it is a tl::expected.
 template <class T>
-using Result = tl::expected<T, Error>;
+class [[nodiscard]] Result : public tl::expected<T, Error> {
+  using Expected = tl::expected<T, Error>;
+
+ public:
+  using Expected::Expected;
+  Result() = default;
+  Result(const Expected& other) : Expected(other) {}        // NOLINT: meant to be implicit
+  Result(Expected&& other) : Expected(std::move(other)) {}  // NOLINT: meant to be implicit
+
+  auto& value() & { return Expected::value(); }
+  auto& value() const& { return Expected::value(); }
+  T value() && { return std::move(Expected::value()); }
+  T value() const&& { return Expected::value(); }
+  auto& operator*() & { return Expected::operator*(); }
+  auto& operator*() const& { return Expected::operator*(); }
+  T operator*() && { return std::move(Expected::value()); }
+  T operator*() const&& { return Expected::value(); }
+  T* operator->() & { return Expected::operator->(); }
+  const T* operator->() const& { return Expected::operator->(); }
+  __attribute__((unavailable("in a loop, this would refer to a Result that is gone: write value().field"))) T*
+  operator->() const&&;
+
+  /// These three are those of tl::expected, but take and return a Result.
+  template <class F>
+  auto map(F&& function) & {
+    return of(Expected::map(static_cast<F&&>(function)));
+  }
+  template <class F>
+  auto map(F&& function) const& {
+    return of(Expected::map(static_cast<F&&>(function)));
+  }
+  template <class F>
+  auto map(F&& function) && {
+    return of(static_cast<Expected&&>(*this).map(static_cast<F&&>(function)));
+  }
+  template <class F>
+  Result map_error(F&& function) const& {
+    return Expected::map_error(static_cast<F&&>(function));
+  }
+  template <class F>
+  Result map_error(F&& function) && {
+    return static_cast<Expected&&>(*this).map_error(static_cast<F&&>(function));
+  }
+  template <class F>
+  auto and_then(F&& function) & {
+    return chain(static_cast<Expected&>(*this), function);
+  }
+  template <class F>
+  auto and_then(F&& function) const& {
+    return chain(static_cast<const Expected&>(*this), function);
+  }
+  template <class F>
+  auto and_then(F&& function) && {
+    return chain(static_cast<Expected&&>(*this), function);
+  }
+
+ private:
+  template <class U>
+  static Result<U> of(tl::expected<U, Error>&& mapped) {
+    return std::move(mapped);
+  }
+  template <class Self, class F>
+  static auto chain(Self&& self, F& function) {
+    if constexpr (std::is_void_v<T>) {
+      using Next = std::invoke_result_t<F&>;
+      return self ? function() : Next(tl::unexpect, static_cast<Self&&>(self).error());
+    } else {
+      using Next = std::invoke_result_t<F&, decltype(*static_cast<Self&&>(self))>;
+      return self ? function(*static_cast<Self&&>(self)) : Next(tl::unexpect, static_cast<Self&&>(self).error());
+    }
+  }
+};
+
+template <class T, class U>
+bool operator==(const Result<T>& one, const Result<U>& other) {
+  return static_cast<const tl::expected<T, Error>&>(one) == static_cast<const tl::expected<U, Error>&>(other);
+}
 
 /// Makes an error to return from a function that returns a Result: `return fail(Errc::invalid_argument, "...");`.
 [[nodiscard]] inline tl::unexpected<Error> fail(Errc code, std::string message) {

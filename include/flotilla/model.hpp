@@ -18,15 +18,14 @@
 //   flotilla::Commands commands;
 //   commands.add(users);
 //   commands.add(save, [](flotilla::WriteTxn& txn, int id, const User& user) { users(txn).put(id, user); });
-//   options.auto_migrate = true;
 //   auto db = flotilla::DB::open(options, commands).value();  // fails if User does not fit the stored rows
 //   if (auto saved = db.call(save, 1, {"alice@example.com", "Oslo"}); !saved) std::cout << saved.error().message() << "\n";
 //
 //   const flotilla::ReadTxn txn = db.read().value();
 //   for (const auto& [id, user] : users(txn).by(by_city, "Oslo")) std::cout << id << ": " << user.email << "\n";
 //
-// The stored schema decides what a write does. A declaration only says what the program can do, and has no effect until
-// DB::migrate() or Options::auto_migrate has begun its step. Until then, a new program writes the same bytes as the old one.
+// The stored schema decides what a write does. A migration, which usually starts by itself, brings it up to date with the
+// declarations. Until then, a write that they forbid or would change waits or is refused.
 #pragma once
 
 #include "flotilla/model/changes.hpp"

@@ -42,7 +42,7 @@ class Rejected : public std::runtime_error {
 };
 
 /// A row that may be missing. It is like a std::optional, but value() and `*` throw model::Missing if there is no row. A
-/// temporary one gives its row by value, so a loop over it cannot dangle.
+/// temporary one gives its row by value, so a loop over it cannot dangle. That copy is const, because changing it would store nothing.
 template <class V>
 class Found {
  public:
@@ -61,22 +61,22 @@ class Found {
     if (!has_row_) detail::throw_missing(table_, key_);
     return row_;
   }
-  V value() && {
+  const V value() && {
     if (!has_row_) detail::throw_missing(table_, key_);
     return std::move(row_);
   }
-  V value() const&& { return value(); }
+  const V value() const&& { return value(); }
   const V& operator*() const& { return value(); }
-  V operator*() && { return std::move(*this).value(); }
-  V operator*() const&& { return value(); }
+  const V operator*() && { return std::move(*this).value(); }
+  const V operator*() const&& { return value(); }
   const V* operator->() const& { return &value(); }
   const V* operator->() const&& {
     static_assert(sizeof(V) == 0,
                   "in a loop, this would refer to a row that is gone: write at(key).field or value().field");
     return nullptr;
   }
-  V value_or(V other) const& { return has_row_ ? row_ : other; }
-  V value_or(V other) && { return std::move(has_row_ ? row_ : other); }
+  const V value_or(V other) const& { return has_row_ ? row_ : other; }
+  const V value_or(V other) && { return std::move(has_row_ ? row_ : other); }
 
   friend bool operator==(const Found& found, std::nullopt_t) { return !found.has_row_; }
   friend bool operator==(const Found& found, const V& row) { return found.has_row_ && found.row_ == row; }
@@ -106,6 +106,8 @@ namespace flotilla::detail {
 /// what it returns, so that no key is mistaken for such a text.
 Bytes cursor_from_caller(std::string_view next);
 Bytes cursor_for_caller(Bytes next);
+/// Throws model::Rejected unless a bound names a place among the keys that begin with `prefix`.
+void check_bound(std::string_view table, std::string_view prefix, const KeyStart& bound);
 
 /// Changes the bounds of a Range.
 struct Ranges {
@@ -124,6 +126,8 @@ struct Ranges {
   static std::string_view place_of(const Range&, const KeyValue& pair) { return pair.first; }
   /// Leaves out the keys that a loop would visit before this one.
   static void continue_at(Range& range, std::string_view key);
+  /// Whether a loop would end before it came to this key.
+  static bool ends_before(const Range& range, std::string_view key);
   static std::size_t count(Range range);
 };
 
@@ -136,11 +140,12 @@ concept IsTextInKeys = IsText<T> || requires {
 template <class Source>
 struct OnlyKeys : Source {
   using Row = typename Source::Row::first_type;
+  using Element = Row;
   Row row_of(const KeyValue& pair) const { return Source::key_of(pair); }
 };
 
 /// Some rows of a table, in the order of its keys or of an index. It is an input range of the standard library, whose
-/// elements are pairs of a key and a row. They are copies. No function changes the selection. It can be used until
+/// elements are pairs of a key and a row. They are const copies. No function changes the selection. It can be used until
 /// its transaction ends, and a loop over it may write to the table; see Range.
 ///
 /// `Source` encodes keys and decodes rows for one kind of table or index. `Bounds` has the functions of Ranges for its kind of range.
@@ -149,17 +154,18 @@ class Selection {
   using Pairs = typename Bounds::Pairs;
 
  public:
-  using Row = typename Source::Row;
-  using Pair = std::remove_const_t<Row>;
+  using Pair = typename Source::Row;
+  /// What a loop gets. In a command, its row stays const even if the loop takes it by value.
+  using Row = typename Source::Element;
 
   template <class At>
   class IteratorOver {
    public:
-    using value_type = Pair;
+    using value_type = Row;
     using difference_type = std::ptrdiff_t;
 
-    explicit IteratorOver(At at, Source source = Source()) : at_(std::move(at)), source_(std::move(source)) {}
-    Row operator*() const { return source_.row_of(*at_); }
+    explicit IteratorOver(At at, Source source) : at_(std::move(at)), source_(std::move(source)) {}
+    const Row operator*() const { return source_.row_of(*at_); }
     IteratorOver& operator++() {
       ++at_;
       return *this;
@@ -173,7 +179,9 @@ class Selection {
   };
   using Iterator = IteratorOver<typename Pairs::Iterator>;
 
-  explicit Selection(Pairs range, Source source = Source()) : range_(std::move(range)), source_(std::move(source)) {}
+  /// For the library. All keys of the range begin with `prefix`.
+  Selection(Pairs range, Source source, Bytes prefix = {})
+      : range_(std::move(range)), source_(std::move(source)), prefix_(std::move(prefix)) {}
 
   Iterator begin() & { return Iterator(range_.begin(), source_); }
   IteratorOver<typename Pairs::KeepingIterator> begin() const& {
@@ -189,32 +197,32 @@ class Selection {
   }
   /// Only the keys of these rows. A selection by an index then reads no row.
   [[nodiscard]] Selection<OnlyKeys<Source>, Bounds> keys() const {
-    return Selection<OnlyKeys<Source>, Bounds>(Bounds::copy(range_), OnlyKeys<Source>{source_});
+    return Selection<OnlyKeys<Source>, Bounds>(Bounds::copy(range_), OnlyKeys<Source>{source_}, prefix_);
   }
   /// These four compare the first parts of each key with their arguments, and keep the rows for which the parts are >=, >,
-  /// < or <=. In a selection by an index, they compare the key of the index.
+  /// < or <=. In a selection by an index, they compare the key of the index. After prefix() or by(), they must repeat its parts.
   template <class... Parts>
   [[nodiscard]] Selection from(const Parts&... parts) const {
-    return narrowed(Bounds::from, source_.start_of(parts...));
+    return narrowed(Bounds::from, checked(source_.start_of(parts...)));
   }
   template <class... Parts>
   [[nodiscard]] Selection above(const Parts&... parts) const {
-    return narrowed(Bounds::above, source_.start_of(parts...));
+    return narrowed(Bounds::above, checked(source_.start_of(parts...)));
   }
   template <class... Parts>
   [[nodiscard]] Selection below(const Parts&... parts) const {
-    return narrowed(Bounds::below, source_.start_of(parts...));
+    return narrowed(Bounds::below, checked(source_.start_of(parts...)));
   }
   template <class... Parts>
   [[nodiscard]] Selection through(const Parts&... parts) const {
-    return narrowed(Bounds::through, source_.start_of(parts...));
+    return narrowed(Bounds::through, checked(source_.start_of(parts...)));
   }
   /// Keeps the rows whose keys begin with these parts, of which the last one is only the beginning of a text.
   template <class... Parts>
   [[nodiscard]] Selection starting_with(const Parts&... parts) const {
     static_assert(IsTextInKeys<std::tuple_element_t<sizeof...(Parts) - 1, KeyParts<typename Source::Key>>>,
                   "the last argument of starting_with() must stand for a text in the key");
-    KeyStart start = source_.encoded(parts...);
+    KeyStart start = checked(source_.encoded(parts...));
     if (!std::exchange(start.is_whole, false))
       start.bytes.resize(start.bytes.size() - 2);  // removes the text's terminator
     Selection selection = narrowed(Bounds::through, start);
@@ -246,15 +254,15 @@ class Selection {
   }
   /// Visits each key, but decodes no row.
   std::size_t count() const { return Bounds::count(Bounds::copy(range_)); }
-  /// Returns at most `count` rows. `next` is PageOf::next of the page before. Outside a command, a declared table throws
-  /// Rejected if that page belongs to another table, index or direction.
+  /// Returns at most `count` rows. `next` is PageOf::next of the page before. Throws Rejected if that page belongs to
+  /// another selection.
   model::PageOf<Pair> page(std::size_t count, std::string_view next = {}) const {
     Pairs range = Bounds::copy(range_);
-    if (!next.empty()) Bounds::continue_at(range, source_.key_of_cursor(cursor_from_caller(next), range));
+    if (!next.empty()) Bounds::continue_at(range, source_.key_of_cursor(cursor_from_caller(next), range, prefix_));
     model::PageOf<Pair> result;
     for (const KeyValue pair : range) {
       if (result.rows.size() == count) {
-        result.next = cursor_for_caller(Bytes(source_.cursor_of(Bounds::place_of(range, pair), range)));
+        result.next = cursor_for_caller(Bytes(source_.cursor_of(Bounds::place_of(range, pair), range, prefix_)));
         break;
       }
       result.rows.push_back(source_.row_of(pair));
@@ -263,7 +271,11 @@ class Selection {
   }
 
  private:
-  Selection copy() const { return Selection(Bounds::copy(range_), source_); }
+  Selection copy() const { return Selection(Bounds::copy(range_), source_, prefix_); }
+  KeyStart checked(KeyStart bound) const {
+    if (!prefix_.empty()) check_bound(source_.table_name(), prefix_, bound);
+    return bound;
+  }
   Selection narrowed(void (*narrow)(Pairs&, const KeyStart&), const KeyStart& start) const {
     Selection selection = copy();
     narrow(selection.range_, start);
@@ -272,6 +284,44 @@ class Selection {
 
   Pairs range_;
   Source source_;
+  Bytes prefix_;
+};
+
+/// The rows whose keys begin with `Count` given parts. It lets the compiler refuse a bound that cannot include those.
+template <class Source, std::size_t Count>
+class PrefixSelection : public Selection<Source> {
+  using All = Selection<Source>;
+
+ public:
+  using All::All;
+  using All::operator=;
+
+  template <class... Parts>
+  [[nodiscard]] All from(const Parts&... parts) const {
+    return for_bound<Parts...>().from(parts...);
+  }
+  template <class... Parts>
+  [[nodiscard]] All above(const Parts&... parts) const {
+    return for_bound<Parts...>().above(parts...);
+  }
+  template <class... Parts>
+  [[nodiscard]] All below(const Parts&... parts) const {
+    return for_bound<Parts...>().below(parts...);
+  }
+  template <class... Parts>
+  [[nodiscard]] All through(const Parts&... parts) const {
+    return for_bound<Parts...>().through(parts...);
+  }
+
+ private:
+  template <class... Parts>
+  const All& for_bound() const {
+    static_assert(
+        sizeof...(Parts) > Count || (std::is_same_v<Parts, typename Source::Key> || ...),
+        "a bound begins with the first part of the key, also after prefix() or by(). Repeat their parts, as in "
+        "prefix(file).above(file, last)");
+    return *this;
+  }
 };
 
 }  // namespace flotilla::detail

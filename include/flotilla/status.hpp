@@ -241,6 +241,7 @@ struct Status {
     std::uint64_t rows_total = 0;  ///< when the step began; rows that are added later may count as done, too
     std::string failure = {};      ///< why it has failed; this names the row
     std::string note = {};         ///< what to know before it runs, such as the fields that it renames
+    bool is_destructive = false;   ///< it drops or discards something, so by default it waits for DB::migrate()
 
     /// Returns words such as "build the index customer.by_name".
     std::string description() const;
@@ -312,7 +313,6 @@ struct Status {
     std::uint64_t count = 0;
   };
   std::vector<FailedTimers> failed_timers;  ///< sorted by command
-  std::uint64_t discarded_timers = 0;       ///< failed timers that were discarded to make room for these
 
   /// A named token that expires within 14 days, and is in the last fifth of its lifetime.
   struct ExpiringToken {

@@ -336,7 +336,7 @@ class WriteTable : public Table {
   WriteResult put(std::string_view key, std::string_view value);
   /// Inserts the pair unless the key exists; with sorted duplicates, unless the pair exists. Returns whether it
   /// inserted.
-  bool insert(std::string_view key, std::string_view value);
+  [[nodiscard]] bool insert(std::string_view key, std::string_view value);
   /// Removes a key with all its values. Returns whether the key existed.
   bool remove(std::string_view key);
   /// Removes one pair. Returns whether it existed.

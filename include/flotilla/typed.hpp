@@ -1,36 +1,29 @@
-// Typed commands and tables: C++ values in place of bytes. The callers and the implementation of a command share one
-// declaration, and the compiler checks both.
+// Typed commands: C++ values in place of bytes. The callers and the implementation of a command share one declaration, and
+// the compiler checks both.
 //
 //   #include <iostream>
 //   #include <flotilla/flotilla.hpp>
-//   #include <flotilla/typed.hpp>
+//   #include <flotilla/model.hpp>
 //
 //   struct Order {
 //     std::string customer;
 //     std::int64_t cents = 0;
 //   };
 //   static constexpr flotilla::Command<std::uint64_t(Order)> place_order{"place_order"};
-//   static constexpr flotilla::TableOf<std::uint64_t, Order> orders{"orders"};  // numbers are sorted as numbers
+//   static constexpr auto orders = flotilla::model::table<std::uint64_t, Order>("orders");
 //
 //   flotilla::Commands commands;
+//   commands.add(orders);
 //   commands.add(place_order, [](flotilla::WriteTxn& txn, const Order& order) -> flotilla::Result<std::uint64_t> {
 //     if (order.cents <= 0) return flotilla::fail(flotilla::Errc::invalid_argument, "an order costs something");
-//     const auto last = orders(txn).last();
-//     const std::uint64_t number = last ? last->first + 1 : 1;
-//     orders(txn).put(number, order);
-//     return number;
+//     return orders(txn).append(order);
 //   });
 //   auto db = flotilla::DB::open(options, commands).value();
 //   std::cout << "order " << db.call(place_order, {"alice", 500}).value() << "\n";
 //
-//   const flotilla::ReadTxn txn = db.read().value();
-//   for (const auto& [number, order] : orders(txn).all()) std::cout << number << ": " << order.customer << "\n";
-//
 // A lambda that can fail needs its return type spelled out, as above.
 //
-// A TableOf has no stored schema, and no indexes. model.hpp has tables with both.
-//
-// encoding.hpp lists the types allowed for parameters, results and rows, and keys.hpp lists those allowed for keys.
+// encoding.hpp lists the types allowed for parameters and results.
 #pragma once
 
 #include <array>
@@ -54,6 +47,7 @@
 #include "flotilla/detail/key_parts.hpp"
 #include "flotilla/detail/member_names.hpp"
 #include "flotilla/detail/pack.hpp"
+#include "flotilla/detail/passed.hpp"
 #include "flotilla/detail/type_info.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/error.hpp"
@@ -223,20 +217,6 @@ Result<R> decode_result(const Result<Bytes>& called) {
 }
 
 template <class V>
-V decode_row_value(std::string_view bytes) {
-  if constexpr (IsText<V>) {
-    return V(bytes);
-  } else {
-    auto value = V();
-    if (decode_value(bytes, value)) return value;
-    throw std::runtime_error(
-        "a stored value does not fit the type of its TableOf. A stored structure may only gain std::optional fields at "
-        "its end, and an older program cannot read a row in which one is set. Any other change, including one to "
-        "field_names, needs a new table");
-  }
-}
-
-template <class V>
 Bytes encode_row_value(const V& value) {
   if constexpr (IsText<V>) {
     return Bytes(value);
@@ -245,42 +225,11 @@ Bytes encode_row_value(const V& value) {
   }
 }
 
-template <class K>
-K decode_row_key(std::string_view bytes) {
-  auto key = K();
-  if (!decode_key(bytes, key)) throw std::runtime_error("a key of the table is not of the type that was declared");
-  return key;
-}
-
-template <class K, class V>
-std::pair<K, V> decode_row(const KeyValue& row) {
-  return {decode_row_key<K>(row.first), decode_row_value<V>(row.second)};
-}
-
-/// The rows of a TableOf, for a Selection.
-template <class K, class V, class Element>
-struct PlainRows {
-  using Key = K;
-  using Row = Element;
-  static constexpr bool is_index = false;
-
-  std::string_view name;
-
-  std::string_view table_name() const { return name; }
-  static std::pair<K, V> row_of(const KeyValue& pair) { return decode_row<K, V>(pair); }
-  static K key_of(const KeyValue& pair) { return decode_row_key<K>(pair.first); }
-  template <class... Parts>
-  static KeyStart start_of(const Parts&... parts) {
-    return key_start<K, false>(parts...);
-  }
-  template <class... Parts>
-  static KeyStart encoded(const Parts&... parts) {
-    return start_of(parts...);
-  }
-  static void select_from(Range& range, const KeyStart& start) { Ranges::from(range, start); }
-  static std::string_view cursor_of(std::string_view key, const Range&) { return key; }
-  static std::string_view key_of_cursor(std::string_view cursor, const Range&) { return cursor; }
-};
+template <class T, class... All>
+inline constexpr int count_of_type = (0 + ... + (std::is_same_v<T, All> || (IsText<T> && IsText<All>)));
+/// Whether two of these parameters could change places without the compiler or the members noticing.
+template <class... P>
+inline constexpr bool has_alike_parameters = ((count_of_type<P, P...> > 1) || ...);
 
 /// Whether `F` has a call operator whose parameter is a plain V. Unlike a trial call, this tells `auto` from `auto&&`.
 template <class F, class V, class R = std::invoke_result_t<F&, V&>>
@@ -298,11 +247,7 @@ void change_row(V& row, F& change) {
     if constexpr (HasKnownParameters<F>) {
       return std::is_invocable_v<F&, V&&>;
     } else {
-#ifdef FLOTILLA_CONST_ROWS
       return TakesCopy<F, V>;
-#else
-      return false;  // it may only look at its copy
-#endif
     }
   }();
   static_assert(!takes_copy, "the function of update() must take the row by reference, or it changes a copy");
@@ -337,8 +282,13 @@ class Command<R(P...)> {
 
  public:
   template <std::size_t Size>
-  constexpr explicit Command(const char (&name)[Size]) : name_(name, Size - 1) {}
-  /// Also names each parameter, as in `pay{"pay", "from", "to"}`. Members then notice if two of one type change places.
+  constexpr explicit Command(const char (&name)[Size]) : name_(name, Size - 1) {
+    static_assert(!detail::has_alike_parameters<P...> || Size == 0,
+                  "two parameters have one type, so name each parameter after the name of the command or query, as in: "
+                  "Command<void(Id, Id, int)> pay{\"pay\", \"from\", \"to\", \"cents\"};");
+  }
+  /// Also names each parameter, as in `pay{"pay", "from", "to"}`. Callers of other languages can then pass the arguments by
+  /// name, and members notice if two of one type change places.
   template <std::size_t Size, std::size_t... Sizes>
   requires(sizeof...(Sizes) > 0) constexpr Command(const char (&name)[Size], const char (&... parameters)[Sizes])
       : name_(name, Size - 1), parameters_{parameters...} {
@@ -352,9 +302,13 @@ class Command<R(P...)> {
   }
 
   constexpr std::string_view name() const noexcept { return name_; }
-  CallOf<R> operator()(const P&... values) const { return {name_, {encode_value(values)...}}; }
+  CallOf<R> operator()(const detail::Passed<P>&... values) const {
+    return {name_, {detail::encode_argument<P>(values)...}};
+  }
   /// For functions that take the name and the arguments of any command, such as those of testing.hpp.
-  static Arguments arguments(const P&... values) { return Arguments({encode_value(values)...}); }
+  static Arguments arguments(const detail::Passed<P>&... values) {
+    return Arguments({detail::encode_argument<P>(values)...});
+  }
   /// Decodes what such a function returns. Error: already_applied, if the result is of another type.
   [[nodiscard]] static Result<R> result(const Result<Bytes>& called) { return detail::decode_result<R>(called); }
 
@@ -423,145 +377,6 @@ class [[nodiscard]] FutureOf {
 
  private:
   std::future<Result<Bytes>> called_;
-};
-
-/// Rows of a typed table, for a loop such as `for (const auto& [key, value] : orders(txn).all())`. selection.hpp describes
-/// its functions. Each row is a copy of the type `Row`.
-template <class K, class V, class Row = std::pair<K, V>>
-class RangeOf : public detail::Selection<detail::PlainRows<K, V, Row>> {
- public:
-  /// For the library.
-  explicit RangeOf(Range range, detail::PlainRows<K, V, Row> source = {})
-      : detail::Selection<detail::PlainRows<K, V, Row>>(std::move(range), source) {}
-};
-
-/// A typed table in one transaction. `Base` is Table or WriteTable, whose functions have the same meaning. If a row is
-/// not of the declared types, reading it throws std::runtime_error. A command that does not catch this fails on every
-/// member.
-template <class K, class V, class Base>
-class RowsOf {
-  static constexpr bool has_text_rows = detail::IsText<V>;
-
- public:
-  explicit RowsOf(Base table, std::string_view name = {}) : table_(table), name_(name) {}
-
-  /// Rows are returned as copies. In a command they are const, because `get(key)->field += 1` would change nothing in
-  /// the table. Use put().
-  template <class T>
-  using Copy = std::conditional_t<std::is_same_v<Base, WriteTable> && !has_text_rows, const T, T>;
-  using Rows = RangeOf<K, V, Copy<std::pair<K, V>>>;
-
-  Copy<std::optional<V>> get(const K& key) const {
-    const auto found = table_.get(encode_key(key));
-    if (!found) return std::nullopt;
-    return detail::decode_row_value<V>(*found);
-  }
-  /// Returns a row that must exist. Otherwise, this throws, and a command fails with model::Missing.
-  Copy<V> at(const K& key) const { return existing(key); }
-  bool contains(const K& key) const { return table_.contains(encode_key(key)); }
-  std::uint64_t size() const { return table_.size(); }
-  bool empty() const { return table_.empty(); }
-  Copy<std::optional<std::pair<K, V>>> first() const { return first_of(all()); }
-  Copy<std::optional<std::pair<K, V>>> last() const { return first_of(all_backward()); }
-
-  Rows all() const { return Rows(table_.all(), {name_}); }
-  Rows all_backward() const { return Rows(table_.all_backward(), {name_}); }
-  /// The rows with low <= key < high, or all from `low` on.
-  Rows range(const K& low) const { return Rows(table_.range(encode_key(low)), {name_}); }
-  Rows range(const K& low, const K& high) const {
-    return Rows(table_.range(encode_key(low), encode_key(high)), {name_});
-  }
-  /// The rows whose keys begin with these parts. Requires: K is a tuple or a structure with more parts, or a string.
-  /// Throws std::out_of_range if an integer does not fit its part.
-  template <class... Parts>
-  Rows prefix(const Parts&... parts) const {
-    return Rows(table_.prefix(detail::key_prefix<K>(parts...)), {name_});
-  }
-
-  void put(const K& key, const V& value) {
-    static_cast<void>(writable().put(encode_key(key), detail::encode_row_value(value)));  // the command fails by itself
-  }
-  /// Passes a row that must exist to `change`, stores it, and returns it.
-  template <class F>
-  V update(const K& key, F change) {
-    V row = existing(key);
-    detail::change_row(row, change);
-    put(key, row);
-    return row;
-  }
-  /// Returns whether the key is new. If the key exists, nothing changes.
-  bool insert(const K& key, const V& value) {
-    return writable().insert(encode_key(key), detail::encode_row_value(value));
-  }
-  bool remove(const K& key) { return writable().remove(encode_key(key)); }
-  void clear() { static_cast<void>(writable().clear()); }
-
- private:
-  V existing(const K& key) const {
-    const auto found = table_.get(encode_key(key));
-    if (!found) detail::throw_missing(name_, encode_value(key));
-    return detail::decode_row_value<V>(*found);
-  }
-  WriteTable& writable() {
-    static_assert(std::is_same_v<Base, WriteTable>, "only a command can write: this table belongs to a ReadTxn");
-    return static_cast<WriteTable&>(table_);
-  }
-  static std::optional<std::pair<K, V>> first_of(Rows rows) {
-    for (auto row : rows) return row;
-    return std::nullopt;
-  }
-  Base table_;
-  std::string_view name_;
-};
-
-/// The name of a table, with the types of its keys and values:
-/// `inline constexpr TableOf<std::uint64_t, Order> orders{"orders"};`
-///
-/// A value that is a std::string is stored as it is, so other programs can read it without this header.
-template <class K, class V>
-class TableOf {
-  static_assert(detail::is_allowed_or_explained<K, true>(),
-                "this type cannot be the key of a TableOf; keys.hpp lists those that can");
-  static_assert(!detail::has_view<V>(),
-                "a TableOf returns copies of its values: use std::string instead of std::string_view");
-  static_assert(detail::is_allowed_or_explained<V>(),
-                "this type cannot be a value of a TableOf; encoding.hpp lists those that can");
-
- public:
-  template <std::size_t Size>
-  constexpr explicit TableOf(const char (&name)[Size]) : name_(name, Size - 1) {}
-  constexpr std::string_view name() const noexcept { return name_; }
-
-  RowsOf<K, V, WriteTable> operator()(WriteTxn& txn) const { return RowsOf<K, V, WriteTable>(txn.table(name_), name_); }
-  RowsOf<K, V, Table> operator()(const ReadTxn& txn) const { return RowsOf<K, V, Table>(txn.table(name_), name_); }
-  template <std::same_as<model::Reader> Txn>
-  RowsOf<K, V, Table> operator()(Txn txn) const {
-    return RowsOf<K, V, Table>(txn.table(name_), name_);
-  }
-  /// Deleted, because a temporary transaction would end before the table is read.
-  void operator()(const ReadTxn&&) const = delete;
-
-  /// For functions that take the name of any table, and bytes.
-  static Bytes key(const K& key) { return encode_key(key); }
-  /// The bytes with which the keys of RowsOf::prefix() begin, for example for Subscribe::prefix.
-  template <class... Parts>
-  static Bytes key_prefix(const Parts&... parts) {
-    return detail::key_prefix<K>(parts...);
-  }
-  [[nodiscard]] static Result<std::optional<V>> value(const Result<std::optional<Bytes>>& found) {
-    if (!found) return fail(found.error());
-    if (!*found) return std::optional<V>();
-    auto decoded = V();
-    if constexpr (detail::IsText<V>) {
-      decoded = **found;
-    } else if (!decode_value(**found, decoded)) {
-      return fail(Errc::invalid_argument, "the value is not of the type that was declared");
-    }
-    return std::optional<V>(std::move(decoded));
-  }
-
- private:
-  std::string_view name_;
 };
 
 }  // namespace flotilla

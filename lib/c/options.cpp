@@ -127,6 +127,15 @@ int flotilla_options_add_consumers(flotilla_options* options) {
   });
 }
 
+int flotilla_options_add_renamed(flotilla_options* options, const char* from, const char* to) {
+  return guarded([&] {
+    require(options);
+    require(from);
+    require(to);
+    options->commands.add(detail::NameEdit{from, to});
+  });
+}
+
 int flotilla_options_add_sql(flotilla_options* options) {
   return guarded([&] {
     require(options);
@@ -140,7 +149,6 @@ int flotilla_options_add_tables(flotilla_options* options, flotilla_bytes text) 
     const Result<Commands> tables = model::table_file(view_of(text));
     if (!tables) throw std::invalid_argument("the table file, " + tables.error().message());
     options->commands.add(*tables);
-    options->options.auto_migrate = true;
   });
 }
 

@@ -213,9 +213,12 @@ int flotilla_options_add_tokens(flotilla_options* options);
 int flotilla_options_add_consumers(flotilla_options* options);
 /// Lets clients run read-only SQL (sql.hpp) on this member.
 int flotilla_options_add_sql(flotilla_options* options);
-/// Declares the tables of a table file with this text (docs/transactions.md). It also sets the option "auto_migrate", so that their
-/// constraints hold from the first write. The message of FLOTILLA_INVALID_ARGUMENT names the line. All members must call it.
+/// Declares the tables of a table file with this text (docs/transactions.md). The message of FLOTILLA_INVALID_ARGUMENT names the line.
+/// All members must call it.
 int flotilla_options_add_tables(flotilla_options* options, flotilla_bytes text);
+/// Says that a parameter of a typed command, or a field or an enumerator in one, has a new name but the same meaning. A
+/// member needs this if timers wait with the old name.
+int flotilla_options_add_renamed(flotilla_options* options, const char* from, const char* to);
 
 // --- Typed commands and queries
 //

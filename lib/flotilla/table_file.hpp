@@ -12,8 +12,8 @@
 
 namespace flotilla::model {
 
-/// Returns the tables of a file with this text. Transactions, imports and corrections may write to all of them. Open the database
-/// with Options::auto_migrate, so that their constraints hold from the first write. Error: invalid_argument, with the line.
+/// Returns the tables of a file with this text. Transactions, imports and corrections may write to all of them.
+/// Error: invalid_argument, with the line.
 [[nodiscard]] Result<Commands> table_file(std::string_view text);
 
 }  // namespace flotilla::model

@@ -286,11 +286,7 @@ Problem timers_have_failed(const Status& status) {
     if (at < names_max) names += fmt::format("{}{} of '{}'", at == 0 ? "" : ", ", timers.count, timers.command);
     if (at++ == names_max) names += ", and others";
   }
-  return {fmt::format("{} failed: {}.{}", count(total, "timer has", "timers have"), names,
-                      status.discarded_timers == 0
-                          ? ""
-                          : fmt::format(" To keep them, {} discarded.",
-                                        count(status.discarded_timers, "earlier one was", "earlier ones were"))),
+  return {fmt::format("{} failed: {}.", count(total, "timer has", "timers have"), names),
           "`flotilla timers failed` shows their arguments and errors. Correct the cause, and run `flotilla timers "
           "retry`. If they are not needed, run `flotilla timers drop`."};
 }

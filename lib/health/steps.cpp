@@ -37,6 +37,7 @@ Problems judge_steps(const std::vector<Status::Step>& steps, Problems& problems)
   constexpr std::size_t named_max = 5;
   Problems notes;
   std::vector<std::string> pending;
+  bool destroys = false;
   for (const Status::Step& step : steps) {
     if (step.state == Status::Step::State::failed) {
       problems.push_back({fmt::format("The step to {} has failed: {}.", step.description(), step.failure),
@@ -48,6 +49,7 @@ Problems judge_steps(const std::vector<Status::Step>& steps, Problems& problems)
                        "It goes on by itself."});
     } else if (step.kind != Status::Step::Kind::rebuild && step.kind != Status::Step::Kind::recheck) {
       pending.push_back(step.description());
+      destroys = destroys || step.is_destructive;
       if (step.note.empty()) continue;
       notes.push_back({fmt::format("About the step to {}: {}.", step.description(), step.note),
                        "Check that this is intended before you migrate."});
@@ -61,7 +63,9 @@ Problems judge_steps(const std::vector<Status::Step>& steps, Problems& problems)
   }
   notes.push_back(
       {fmt::format("{} {} pending: {}.", count, count == 1 ? "step is" : "steps are", fmt::join(pending, "; ")),
-       "When all voters have this program, run: flotilla migrate"});
+       destroys
+           ? "When all voters have this program, run: flotilla migrate"
+           : "By default, that starts by itself when all voters have this program. Otherwise run: flotilla migrate"});
   return notes;
 }
 

@@ -220,7 +220,9 @@ tl::unexpected<Error> foreign_result() {
 
 }  // namespace
 
-Commands standard_commands() {
+namespace {
+
+Commands make_standard_commands() {
   Commands commands;
   commands.add("put", on_table<put>)
       .add("put_if_absent", on_table<put_if_absent>)
@@ -236,6 +238,13 @@ Commands standard_commands() {
     commands.prefetch(name, name.ends_with("batch") ? name_batch_keys : name_one_key);
   }
   return commands;
+}
+
+}  // namespace
+
+Commands standard_commands() {
+  static const Commands& all = *new Commands(make_standard_commands());  // registered once, so it may be added twice
+  return all;
 }
 
 Changed decode_flag(Result<Bytes> result) {

@@ -59,8 +59,10 @@ TypeTree row_before(const Object& edit, Format& made) {
     return word.name == "added" || word.name == "widened" || word.name == "moved" || word.name == "removed";
   });
   if (verb == edit.members().end()) {
-    throw Mistake(edit.json(), R"(an edit needs "added", "widened", "moved" or "removed", and only the first may be )"
-                               R"("finished". Any other conversion of rows needs a program in C++)");
+    throw Mistake(
+        edit.json(),
+        R"(an edit needs "added", "widened", "moved", "removed", "renamed" or "replaced", and only the first may be )"
+        R"("finished". Any other conversion of rows needs a program in C++)");
   }
   const std::string name = text_in(verb->value, "the name of a field");
   made.layout = edit.find("name") ? text_in(edit.at("name"), "the name of an edit") : verb->name + "_" + name;
@@ -87,9 +89,9 @@ TypeTree row_before(const Object& edit, Format& made) {
     edit.allow_only({"widened", "type", "name"});
     row.parts[at] = type_in(edit.at("type"), 1);
     row.parts[at].field = name;
-    if (fits_into(row.parts[at], field)) return row;
+    if (fits_into(row.parts[at], field, false)) return row;
     throw Mistake(edit.at("type"),
-                  "only integers can be widened, and the field must hold every value of its former "
+                  "a field can become optional, or a wider number that holds every value of its former "
                   "type. Any other change of a type needs a program in C++");
   }
   row.parts.erase(row.parts.begin() + static_cast<std::ptrdiff_t>(at));
@@ -103,13 +105,26 @@ TypeTree row_before(const Object& edit, Format& made) {
   return row;
 }
 
+/// Returns false for an edit that changes the stored bytes.
+bool add_name_edit(const Object& edit, detail::NameEdits& name_edits) {
+  const bool is_rename = edit.find("renamed").has_value();
+  if (!is_rename && !edit.find("replaced")) return false;
+  const std::string_view verb = is_rename ? "renamed" : "replaced";
+  edit.allow_only({verb, "to"});
+  name_edits[{text_in(edit.at(verb), "the old name"), text_in(edit.at("to"), "the new name")}] = is_rename;
+  return true;
+}
+
 }  // namespace
 
-Formats formats_in(const Object& table) {
+Formats formats_in(const Object& table, detail::NameEdits& name_edits) {
   const JsonView row = table.at("row");
   if (!row.is_object()) throw Mistake(row, R"(a row is an object with its fields, such as {"name": "text"})");
   Formats formats{{type_in(row)}};
-  const auto edits = list_in(table.find("edits").value_or(JsonView("[]")), R"("edits")");
+  std::vector<JsonView> edits;
+  for (const JsonView edit : list_in(table.find("edits").value_or(JsonView("[]")), R"("edits")")) {
+    if (!add_name_edit(Object(edit, "the edit"), name_edits)) edits.push_back(edit);
+  }
   if (edits.size() > edits_max)
     throw Mistake(edits[0],
                   fmt::format(R"(there are more than {} edits. Replace old ones with "finished")", edits_max));

@@ -24,7 +24,7 @@ struct Format {
 using Formats = std::vector<Format>;
 
 /// Reads "row" and "edits". Throws a Mistake.
-Formats formats_in(const Object& table);
+Formats formats_in(const Object& table, detail::NameEdits& name_edits);
 void describe_formats(const std::shared_ptr<const Formats>& formats, detail::TableDeclaration& table);
 /// Converts a stored row, which begins with the tag of its format. Throws a std::runtime_error if it cannot.
 Bytes in_newest_format(const Formats& formats, std::string_view row);

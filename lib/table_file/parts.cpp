@@ -224,7 +224,7 @@ class PartReader {
     bool matches = wanted.size() == keys.columns.size() && (is_whole || key.has_fields());
     for (std::size_t at = 0; matches && at < wanted.size(); ++at) {
       TypeTree& own = keys.columns[at].type;
-      matches = fits_into(wanted[at], own) && (part.flag("dropped") || fits_into(own, wanted[at]));
+      matches = fits_into(wanted[at], own, true) && (part.flag("dropped") || fits_into(own, wanted[at], true));
       if (matches) own = wanted[at];
     }
     if (matches) return;

@@ -33,6 +33,7 @@ void add_corrections(Commands& commands, const WrittenTable& table, std::string_
   });
   commands.add_removing(detail::remove_row_command(name), 1, [table](WriteTxn& txn, const Args& args) -> Result<Bytes> {
     if (args.empty()) return fail(Errc::invalid_argument, "use `flotilla del`");
+    if (auto removed = detail::run_removal_by_stored_key(txn, args, table.name)) return *removed;
     const Bytes key = stored_key_of(table.key, args[0]);
     return detail::run_removal(txn, args, [&] { return detail::RowWriter(txn, table.name).remove(key); });
   });

@@ -49,7 +49,7 @@ Targets targets_in(const Object& file) {
     if (!table.find("was") && !table.find("old_key")) continue;
     const std::string old_name = text_in(table.at("was"), "the name of a table");
     const TypeTree old_key = key_in(table.find("old_key").value_or(table.at("key")));
-    if (!fits_into(old_key, key))
+    if (!fits_into(old_key, key, true))
       throw Mistake(table.at("old_key"),
                     "the integers of a key can only become wider. Any other change needs a program in C++");
     if (file.find(old_name) || !targets.emplace(old_name, Target{old_key, true}).second)
@@ -83,7 +83,7 @@ Commands declare_table(const Object::Member& member, const Targets& targets) {
     table.key_meaning = encoding::meaning_of(key);
     table.key_type = encoding::without_notes(table.key_meaning);
     if (const auto was = given.find("was")) table.was = origin_named(was->string(), targets.at(was->string()).key, key);
-    const auto formats = std::make_shared<const Formats>(formats_in(given));
+    const auto formats = std::make_shared<const Formats>(formats_in(given, table.name_edits));
     describe_formats(formats, table);
     describe_parts(Object(given.find("parts").value_or(JsonView("{}")), R"("parts")"), formats, targets, table);
     add_row_commands(commands, table, formats);

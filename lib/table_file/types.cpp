@@ -120,12 +120,14 @@ bool can_be_key(const TypeTree& type) {
   return !(type.has_fields() && type.parts.empty()) && std::ranges::all_of(type.parts, can_be_key);
 }
 
-bool fits_into(const TypeTree& narrow, const TypeTree& wide) {
+bool fits_into(const TypeTree& narrow, const TypeTree& wide, bool is_key) {
   if (encoding::meaning_of(narrow) == encoding::meaning_of(wide)) return true;
+  if (!is_key && wide.kind == "optional" && narrow.kind != "optional") return fits_into(narrow, wide.parts[0], is_key);
+  if (!is_key && narrow.kind == "f" && wide.kind == "f") return narrow.count() <= wide.count();
   const auto is_plain = [](const TypeTree& type) { return type.is_integer() && type.names.empty() && !type.scale; };
   if (is_plain(narrow) && is_plain(wide)) return wide.least() <= narrow.least() && wide.largest() >= narrow.largest();
-  const auto part_fits = [](const TypeTree& one, const TypeTree& other) {
-    return one.field == other.field && fits_into(one, other);
+  const auto part_fits = [is_key](const TypeTree& one, const TypeTree& other) {
+    return one.field == other.field && fits_into(one, other, is_key);
   };
   return !narrow.parts.empty() && narrow.kind == wide.kind && narrow.number == wide.number &&
          std::ranges::equal(narrow.parts, wide.parts, part_fits);

@@ -64,6 +64,7 @@ void recode(const TypeTree& type, std::string_view value, Form form, ValueWriter
   const std::string& kind = type.kind;
   ValueReader in(value);
   if (kind == "optional" && value == no_value) return out.nothing();
+  if (form == Form::wrapped && value == no_value) return recode(type, zero_of(type), form, out);
   if (kind == "optional" || type.is_wrapped_number()) return recode(type.parts[0], value, form, out);
   if (type.is_integer()) return recode_integer(type, in, form, out);
   if (kind == "set" || kind == "map") return recode_sorted(type, in, form, out);

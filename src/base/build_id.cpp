@@ -2,11 +2,11 @@
 
 #include <elf.h>
 #include <link.h>
-#include <sys/stat.h>
 
-#include <array>
 #include <cstring>
+#include <fstream>
 #include <span>
+#include <vector>
 
 #include <xxhash.h>
 
@@ -35,12 +35,14 @@ std::uint64_t hash_of_object(const dl_phdr_info& object) {
     if (const auto id = linker_build_id({notes, segment.p_filesz}); !id.empty())
       return XXH3_64bits(id.data(), id.size());
   }
-  // Some linkers store no hash, so the size and the time of the file stand in for it.
-  struct stat file {};
+  // Some linkers store no hash.
   const bool is_program = object.dlpi_name == nullptr || *object.dlpi_name == '\0';
-  if (::stat(is_program ? "/proc/self/exe" : object.dlpi_name, &file) != 0) return 0;
-  const std::array<std::int64_t, 3> facts{file.st_size, file.st_mtim.tv_sec, file.st_mtim.tv_nsec};
-  return XXH3_64bits(facts.data(), sizeof facts);
+  std::ifstream file(is_program ? "/proc/self/exe" : object.dlpi_name, std::ios::binary);
+  std::vector<char> piece(std::size_t{1} << 16);
+  std::uint64_t hash = 0;
+  while (file.read(piece.data(), std::ssize(piece)).gcount() > 0)
+    hash = XXH3_64bits_withSeed(piece.data(), file.gcount(), hash);
+  return hash;
 }
 
 std::uint64_t hash_of_loaded_objects() {
@@ -56,9 +58,8 @@ std::uint64_t hash_of_loaded_objects() {
 }  // namespace
 
 std::uint64_t build_id(std::string_view named) {
-  if (!named.empty()) return XXH3_64bits(named.data(), named.size()) | 1;
-  static const std::uint64_t loaded = hash_of_loaded_objects() | 1;
-  return loaded;
+  static const std::uint64_t loaded = hash_of_loaded_objects();
+  return XXH3_64bits_withSeed(named.data(), named.size(), loaded) | 1;
 }
 
 }  // namespace flotilla

@@ -64,9 +64,9 @@ void visit_fields(T& function, Visit&& visit) {
   visit("parameters", function.parameters);
   visit("result", function.result);
   visit("shape", function.shape);
-  if (std::is_const_v<T> && function.parameter_meanings.empty() && function.result_meaning.empty()) return;
   visit("parameter_meanings", function.parameter_meanings);
   visit("result_meaning", function.result_meaning);
+  visit("parameter_names", function.parameter_names);
 }
 
 template <Is<model::Functions> T, class Visit>
@@ -86,6 +86,7 @@ void visit_fields(T& step, Visit&& visit) {
   visit("rows_total", step.rows_total);
   visit("failure", step.failure);
   visit("note", step.note);
+  visit("is_destructive", step.is_destructive);
 }
 
 template <Is<Status::Journal> T, class Visit>
@@ -203,7 +204,6 @@ void visit_fields(T& status, Visit&& visit) {
   visit("abstains", status.abstains);
   visit("decision", status.decision);
   visit("failed_timers", status.failed_timers);
-  visit("discarded_timers", status.discarded_timers);
   visit("expiring_tokens", status.expiring_tokens);
   visit("waits_to_stop", status.waits_to_stop);
 }

@@ -1,6 +1,7 @@
 #include "flotilla/command.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <stdexcept>
 
 #include <fmt/format.h>
@@ -58,6 +59,8 @@ struct Commands::Rest {
   std::string wrong;  ///< what is invalid; empty if nothing is
   detail::Declarations declarations;
   std::map<std::string, Hint, std::less<>> hints;
+  /// A number for each call of insert(). Copies keep it, so two parts of a program can both include a third one.
+  std::map<std::string, std::uint64_t> registrations;
 };
 
 const detail::Declarations& detail::Declarations::of(const Commands& commands) {
@@ -72,9 +75,7 @@ detail::Declarations& detail::Declarations::to_change(Commands& commands) {
 
 Commands::Commands() = default;
 Commands::Commands(const Commands& other)
-    : commands_(other.commands_),
-      replaced_(other.replaced_),
-      rest_(other.rest_ ? std::make_unique<Rest>(*other.rest_) : nullptr) {}
+    : commands_(other.commands_), rest_(other.rest_ ? std::make_unique<Rest>(*other.rest_) : nullptr) {}
 Commands::Commands(Commands&&) noexcept = default;
 Commands& Commands::operator=(const Commands& other) {
   return *this = Commands(other);
@@ -103,21 +104,43 @@ Commands& Commands::insert(std::string name, unsigned version, Version added) {
   if (rest_->wrong.empty()) rest_->wrong = find_wrong(name, version, added.run);
   const auto at = commands_.try_emplace(std::move(name)).first;
   const bool is_new = at->second.insert_or_assign(version, std::move(added)).second;
+  static constinit std::atomic<std::uint64_t> count = 0;
+  rest_->registrations[command_label(at->first, version)] = ++count;
   rest_->declarations.table_commands.erase(at->first);
-  if (!is_new && !is_hidden(*this, at->first)) replaced_.push_back(command_label(at->first, version));
+  // Each declaration adds the hidden commands that it needs.
+  if (!is_new && !is_hidden(*this, at->first) && rest_->wrong.empty()) {
+    rest_->wrong = fmt::format(
+        "the command '{}' is registered twice. Give one of them another name or version, or pass "
+        "it to Commands::replace()",
+        command_label(at->first, version));
+  }
   return *this;
 }
 
 Commands& Commands::add(const Commands& other) {
   add_all(detail::Declarations::to_change(*this), detail::Declarations::of(other));
+  if (other.rest_ && rest_->wrong.empty()) rest_->wrong = other.rest_->wrong;
   for (const auto& [name, versions] : other.commands_) {
-    for (const auto& [version, added] : versions) insert(name, version, added);
+    for (const auto& [version, added] : versions) {
+      const std::string label = command_label(name, version);
+      const std::uint64_t registration = other.rest_->registrations.at(label);
+      if (find(name, version) == nullptr || rest_->registrations.at(label) != registration)
+        insert(name, version, added);
+      rest_->registrations[label] = registration;
+    }
   }
   for (const std::string& name : detail::Declarations::of(other).table_commands) {
     if (commands_.at(name).size() == 1) rest_->declarations.table_commands.insert(name);
   }
   for (const auto& [name, hint] : other.hints()) prefetch(name, hint);
   return *this;
+}
+
+Commands& Commands::replace(const Commands& other) {
+  for (const auto& [name, versions] : other.commands_) {
+    for (const auto& [version, added] : versions) commands_[name].erase(version);
+  }
+  return add(other);
 }
 
 Commands& Commands::prefetch(std::string name, Hint hint) {

@@ -152,12 +152,28 @@ void add_all(detail::Declarations& to, const detail::Declarations& other) {
   for (const auto& [name, query] : other.queries) add_query(to, name, query);
   for (const auto& [name, is_dropped] : other.sequences) to.sequences[name] = is_dropped;
   for (const auto& [name, rights] : other.issuers) add_issuer(to, name, rights);
+  to.name_edits.insert(other.name_edits.begin(), other.name_edits.end());
   to.writable.insert(other.writable.begin(), other.writable.end());
   to.has_tokens = to.has_tokens || other.has_tokens;
   to.has_consumers = to.has_consumers || other.has_consumers;
   for (const auto& [command, versions] : other.needs) {
     for (const auto& [version, needs] : versions) to.needs[command][version] = needs;
   }
+}
+
+std::set<std::string> names_needed_by(const detail::Declarations& declarations) {
+  std::set<std::string> names;
+  for (const auto& [name, table] : declarations.tables) {
+    if (table->is_dropped || !table->moves_to.empty()) continue;
+    names.insert(name);
+    for (const auto& index : table->indexes) {
+      if (!index.is_dropped) names.insert(index_table(name, index.name));
+    }
+    for (const auto& rule : table->rules) {
+      if (rule.kind == detail::RuleKind::total && !rule.is_dropped) names.insert(index_table(name, rule.name));
+    }
+  }
+  return names;
 }
 
 std::string find_wrong(const detail::Declarations& declarations) {
@@ -171,8 +187,6 @@ std::string find_wrong(const detail::Declarations& declarations) {
                          in_quotes(name), Commands::name_bytes_max);
     }
   }
-  if (declarations.tables.empty() && !declarations.sequences.empty())
-    return "a sequence is recorded in the stored schema, so only a program with a model::table() can register one";
   std::set<std::string> names;
   for (const auto& [name, table] : declarations.tables) {
     for (const auto& index : table->indexes) {
@@ -202,6 +216,10 @@ std::string find_wrong(const detail::Declarations& declarations) {
         }
       }
     }
+  }
+  if (const std::size_t count = names_needed_by(declarations).size(); count > tables_max) {
+    return fmt::format("the tables, their indexes and their totals need {} names, but a database has at most {}", count,
+                       tables_max);
   }
   return wrong_writable(declarations);
 }
@@ -238,7 +256,7 @@ std::string fingerprint_of(const detail::Declarations& declarations) {
 }
 
 bool changes_schema(const Commands& commands, std::string_view name) {
-  return is_schema_command(name) && !detail::Declarations::of(commands).tables.empty();
+  return is_schema_command(name) && detail::Declarations::of(commands).has_schema();
 }
 
 bool is_hidden(const Commands& commands, std::string_view name) {
@@ -259,8 +277,8 @@ detail::LostInKey::LostInKey()
     : std::runtime_error(
           "converting its key and converting it back gives another one. Correct the functions of model::was()") {}
 
-void detail::SequenceDeclaration::add_to(Commands& commands) const {
-  Declarations::to_change(commands).sequences[std::string(name)] = is_dropped;
+void detail::NameEdit::add_to(Commands& commands) const {
+  Declarations::to_change(commands).name_edits[{std::string(from), std::string(to)}] = keeps_values;
 }
 
 void model::Needs::add_to(Commands& commands, std::string_view command, unsigned version) const {

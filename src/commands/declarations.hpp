@@ -20,6 +20,8 @@ void add_query(detail::Declarations& to, const std::string& name,
                std::shared_ptr<const detail::QueryDeclaration> query);
 void add_issuer(detail::Declarations& to, const std::string& name, const Bytes& rights);
 void add_all(detail::Declarations& to, const detail::Declarations& other);
+/// Returns the names of the tables, indexes and totals that exist after a complete migration.
+std::set<std::string> names_needed_by(const detail::Declarations& declarations);
 /// Returns a message about the first invalid or contradictory declaration; empty if there is none.
 std::string find_wrong(const detail::Declarations& declarations);
 

@@ -105,6 +105,10 @@ void TableDeclaration::add_index(const TypedIndex& index, std::initializer_list<
   indexes.back().add_keys = keys_of_part(add_keys_, false, index.name);
 }
 
+void TableDeclaration::add_name_edit(const NameEdit& edit) {
+  name_edits[{std::string(edit.from), std::string(edit.to)}] = edit.keeps_values;
+}
+
 RuleDeclaration& TableDeclaration::add_rule(std::string_view rule, RuleKind kind, bool is_to_drop) {
   rules.push_back({std::string(rule), kind, is_to_drop, keys_of_part(add_keys_, true, rule)});
   return rules.back();

@@ -86,8 +86,8 @@ Result<void> open_store(const Start& start, Opened& opened) {
   if (!store) return fail(store.error());
   opened.store = std::move(*store);
   const state::RunNotes run{build_id(options.build_id), options.confirm_answers};
-  opened.program = std::make_unique<state::Program>(
-      *opened.store, state::Program::Settings{options.log_sink, options.auto_migrate, run});
+  opened.program = std::make_unique<state::Program>(*opened.store,
+                                                    state::Program::Settings{options.log_sink, options.build_id, run});
   return {};
 }
 

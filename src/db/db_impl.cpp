@@ -119,9 +119,6 @@ Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& co
   options.data_dir = std::filesystem::absolute(options.data_dir, code);  // the process may change its directory
   if (code) return fail(Errc::io_error, fmt::format("cannot find the current directory: {}", code.message()));
   if (auto valid = commands.check(); !valid) return fail(valid.error());
-  for (const std::string& name : commands.replaced()) {
-    log_line(options.log_sink, LogLevel::warning, "command '{}' was registered twice; the last one is used", name);
-  }
   for (std::filesystem::path* path : {&options.secret_file, &options.certificate_file, &options.key_file,
                                       &options.authority_file, &options.journal_dir}) {
     if (!path->empty()) *path = std::filesystem::absolute(*path, code);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "encoding/function_json.hpp"
 #include "encoding/text.hpp"
@@ -35,8 +36,11 @@ Result<SharedType> parsed_type(const model::Function& function, const std::strin
 
 Result<std::vector<SharedType>> parameters_of(const model::Function& function, std::size_t given) {
   if (given != function.parameters.size()) {
-    return fail(Errc::invalid_argument,
-                fmt::format("wrong number of arguments: {} given, {} needed", given, function.parameters.size()));
+    return fail(
+        Errc::invalid_argument,
+        fmt::format(
+            "wrong number of arguments: {} given, {} needed{}", given, function.parameters.size(),
+            function.parameter_names.empty() ? "" : fmt::format(" ({})", fmt::join(function.parameter_names, ", "))));
   }
   std::vector<SharedType> types;
   for (const std::string& text : function.noted_parameters()) {
@@ -70,6 +74,57 @@ bool may_have_other_type(const detail::TypeTree& type, std::string_view word) {
   return !encoding::has_scalar(type, has_meaning) || !detail::json_of_value(type, typed_argument(word));
 }
 
+/// Whether an object has the arguments by their names. For a single structure, it may also be that structure itself.
+bool names_arguments(const model::Function& function, const encoding::JsonView& object) {
+  if (function.parameter_names.size() != function.parameters.size()) return false;
+  if (!detail::takes_one_structure(function)) return true;
+  const std::string& name = function.parameter_names[0];
+  const auto type = parsed_type(function, function.parameters[0]);
+  return type && object.size() == 2 && object[0].string() == name &&
+         std::ranges::count((*type)->parts, name, &detail::TypeTree::field) == 0;
+}
+
+/// Returns the values of an object in the order of the parameters. An optional one may be left out.
+Result<std::vector<encoding::JsonView>> in_order_of_names(const model::Function& function,
+                                                          const encoding::JsonView& object) {
+  const std::vector<std::string>& names = function.parameter_names;
+  const auto wrong = [&](std::string_view name, std::string_view problem) {
+    return fail(Errc::invalid_argument,
+                fmt::format("the argument {} {}. The parameters of {} are ({})", encoding::json(name), problem,
+                            encoding::json(function.name), fmt::join(names, ", ")));
+  };
+  std::vector<std::optional<encoding::JsonView>> given(names.size());
+  for (const auto& [name, value] : object.fields()) {
+    const auto at = static_cast<std::size_t>(std::ranges::find(names, name) - names.begin());
+    if (at == names.size()) return wrong(name, "is unknown");
+    if (std::exchange(given[at], value)) return wrong(name, "is given twice");
+  }
+  std::vector<encoding::JsonView> values;
+  for (std::size_t at = 0; at < names.size(); ++at) {
+    if (!given[at] && !function.parameters[at].starts_with("optional(")) return wrong(names[at], "is missing");
+    values.push_back(given[at].value_or(encoding::JsonView()));
+  }
+  return values;
+}
+
+/// Encodes each of the `given` values with `encode(type, value, source)`.
+template <class Value, class Encode>
+Result<std::vector<Bytes>> encode_arguments(const model::Function& function, const std::vector<Value>& given,
+                                            const Encode& encode) {
+  const auto types = parameters_of(function, given.size());
+  if (!types) return fail(types.error());
+  encoding::ValueSource source{.has_text_keys = takes_text_keys(*types, function.shape)};
+  std::vector<Bytes> arguments;
+  for (std::size_t at = 0; at < given.size(); ++at) {
+    source.number = at + 1;
+    if (at < function.parameter_names.size()) source.parameter = function.parameter_names[at];
+    auto argument = encode(*(*types)[at], given[at], source);
+    if (!argument) return fail(argument.error());
+    arguments.push_back(std::move(*argument));
+  }
+  return arguments;
+}
+
 Result<std::string> result_in_style(const model::Function& function, const Bytes& result, detail::JsonStyle style) {
   if (!function.is_typed) return encoding::json(result);
   if (function.result.empty() && result.empty()) return "null";
@@ -89,38 +144,34 @@ Result<std::vector<Bytes>> model::arguments_from_json(const Function& function, 
   if (!function.is_typed) return json_arguments(body, false);
   auto parsed = encoding::Document::from_json(body, encoding::arguments_depth_max);
   if (!parsed) return fail(parsed.error());
-  if (!parsed->root().is_array() && !(parsed->root().is_object() && detail::takes_one_structure(function))) {
-    return fail(Errc::invalid_argument, fmt::format(R"(the arguments are a JSON array such as ["alice", 90]{})",
-                                                    detail::takes_one_structure(function) ? ", or one object" : ""));
-  }
   const encoding::JsonView root(body);
-  const auto types = parameters_of(function, root.is_array() ? root.size() : 1);
-  if (!types) return fail(types.error());
-  encoding::ValueSource source{.has_text_keys = takes_text_keys(*types, function.shape)};
-  std::vector<Bytes> arguments;
-  for (const SharedType& type : *types) {
-    source.number = arguments.size() + 1;
-    auto argument = encoding::encode_json(*type, root.is_array() ? root[arguments.size()] : root, source);
-    if (!argument) return fail(argument.error());
-    arguments.push_back(std::move(*argument));
+  Result<std::vector<encoding::JsonView>> values;
+  if (root.is_array()) {
+    encoding::JsonView::Items items(root);
+    for (encoding::JsonView item; items.next(item);) values->push_back(item);
+  } else if (root.is_object() && names_arguments(function, root)) {
+    values = in_order_of_names(function, root);
+  } else if (root.is_object() && detail::takes_one_structure(function)) {
+    values->push_back(root);
+  } else {
+    const bool takes_object = detail::takes_one_structure(function) || !function.parameter_names.empty();
+    return fail(Errc::invalid_argument, fmt::format(R"(the arguments are a JSON array such as ["alice", 90]{})",
+                                                    takes_object ? ", or one object" : ""));
   }
-  return arguments;
+  if (!values) return fail(values.error());
+  return encode_arguments(function, *values, [](const auto&... all) { return encoding::encode_json(all...); });
 }
 
 Result<std::vector<Bytes>> model::arguments_from_words(const Function& function,
                                                        const std::vector<std::string>& words) {
   if (!function.is_typed) return words;
-  const auto types = parameters_of(function, words.size());
-  if (!types) return fail(types.error());
-  encoding::ValueSource source{.has_text_keys = takes_text_keys(*types, function.shape)};
-  std::vector<Bytes> arguments;
-  for (const SharedType& type : *types) {
-    source.number = arguments.size() + 1;
-    auto argument = encoding::encode_word(*type, words[arguments.size()], source);
-    if (!argument) return fail(argument.error());
-    arguments.push_back(std::move(*argument));
+  if (words.size() == 1 && words[0].starts_with('{') && !function.parameter_names.empty()) {
+    // A single text or map takes any object as it is.
+    const std::string& first = function.parameters[0];
+    const bool takes_object = first == "text" || first.starts_with("optional(") || first.starts_with("map(");
+    if (function.parameters.size() > 1 || !takes_object) return arguments_from_json(function, words[0]);
   }
-  return arguments;
+  return encode_arguments(function, words, encoding::encode_word);
 }
 
 Result<std::vector<Bytes>> encoding::arguments_from_plain_words(const CommandInfo& command,

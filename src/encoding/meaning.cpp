@@ -115,7 +115,7 @@ class MeaningComparison {
         compare_types(field, now.parts[position], inner);
       } else if (at < now.parts.size() && position_in(before, now.parts[at].field) == before.parts.size()) {
         if (!field.field.empty() && !now.parts[at].field.empty())
-          change_.renames.push_back(fmt::format("{} is renamed to {}", place(inner), now.parts[at].field));
+          change_.new_names.push_back({place(inner), field.field, now.parts[at].field, &before});
         if (has_names) keep_first(change_.reshaped, place(inner) + " has another name");
         compare_types(field, now.parts[at], inner);
       }
@@ -140,10 +140,9 @@ class MeaningComparison {
         const bool stays_last = number == before.names.rbegin()->first && same->first == now.names.rbegin()->first;
         if (!stays_last || !before.is_integer() || !is_counter(name)) keep_first(change_.conflict, text);
         change_.moved[{&before, number}] = text;
-      } else if (there != now.names.end() || now.names.empty() || !before.is_integer()) {
-        const std::string other = there == now.names.end() ? fmt::format("the number {}", number) : there->second;
-        change_.renames.push_back(fmt::format("{} is renamed to {}", what, other));
-      } else {
+      } else if (there != now.names.end()) {
+        change_.new_names.push_back({what, name, there->second, &before, number});
+      } else if (!now.names.empty() && before.is_integer()) {
         change_.removed[{&before, number}] = what + " is gone";
       }
     }

@@ -26,7 +26,15 @@ struct MeaningChange {
   std::optional<std::string> reshaped;  ///< the same value now has other bytes
   /// A plain integer has become a decimal, or the reverse. That is right only if it counted the smallest units.
   std::optional<std::string> rescaled;
-  std::vector<std::string> renames;  ///< changed names. The types cannot show whether the meaning has changed too
+  /// A new name in an old position. The types cannot show whether the meaning has changed too.
+  struct NewName {
+    std::string what;  ///< such as "the field phone in the rows of users"
+    std::string from;
+    std::string to;
+    const detail::TypeTree* parent = nullptr;  ///< the structure, enumeration or variant of the earlier type
+    std::optional<std::int64_t> number = {};   ///< absent for a field
+  };
+  std::vector<NewName> new_names;
   /// Names that have another number now. Each is also a conflict, except for a last enumerator such as `count`, which moves whenever one is appended.
   Numbers moved;
   Numbers removed;  ///< enumerators whose numbers have no name any more

@@ -84,10 +84,23 @@ Result<CommandTypes> runtime_command_types(const std::vector<std::string>& param
   for (const std::string& text : parameters) {
     const Result<TypeTree> type = runtime_type(text);
     if (!type) return fail(type.error());
+    if (std::ranges::count(types.parameter_names, type->field) > 0)
+      return fail(Errc::invalid_argument, fmt::format("two parameters are named {}", encoding::json_text(type->field)));
+    if (!type->field.empty()) types.parameter_names.push_back(type->field);
     types.parameters.push_back(runtime_schema(*type));
     types.shape += type->shape();
     types.parameter_meanings.push_back(text_without_name(*type, text));
     types.parameter_types.push_back(encoding::without_notes(types.parameter_meanings.back()));
+  }
+  if (types.parameter_names.size() < parameters.size()) {
+    types.parameter_names.clear();
+    for (const std::string& type : types.parameter_meanings) {
+      if (std::ranges::count(types.parameter_meanings, type) == 1) continue;
+      return fail(
+          Errc::invalid_argument,
+          fmt::format(R"(two parameters have one type, so give each parameter a name, as in "from:{0}" and "to:{0}")",
+                      type));
+    }
   }
   std::ranges::replace(types.shape, '#',
                        '{');  // `#` would promise to take texts as integer keys of a map, which only C++ does

@@ -37,6 +37,11 @@ std::string field_names(const TypeTree& type) {
 
 /// Each add function encodes one value. If the JSON does not fit the type, it records the reason in `problem_` and returns false. Its
 /// callers then put their steps in front of `path_`.
+std::string argument_text(const ValueSource& source) {
+  return source.parameter.empty() ? fmt::format("argument {}", source.number)
+                                  : fmt::format("argument {} ({})", source.number, source.parameter);
+}
+
 class JsonEncoder {
  public:
   JsonEncoder(const ValueSource& source, unsigned depth, ValueWriter& out, bool skips_unknown = false)
@@ -47,7 +52,7 @@ class JsonEncoder {
     if (!source_.subject.empty())
       return fail(Errc::invalid_argument, fmt::format("{}{} {}", source_.subject, path_, problem_));
     return fail(Errc::invalid_argument,
-                fmt::format("argument {} does not fit the type of its parameter. {}{} {}", source_.number,
+                fmt::format("{} does not fit the type of its parameter. {}{} {}", argument_text(source_),
                             path_.empty() ? "It" : "The value at ", path_, problem_));
   }
 
@@ -351,8 +356,8 @@ Result<Bytes> encode_word(const detail::TypeTree& type, std::string_view word, c
     is_json = parsed && (parsed->is_string() || (parsed->is_null() && scalar.is_optional()) ||
                          (parsed->is_object() && parsed->size() == 2 && (*parsed)[0].string() == "base64"));
   } else if (!parsed && (word.starts_with('[') || word.starts_with('{'))) {
-    const std::string subject = source.subject.empty() ? fmt::format("argument {},", source.number)
-                                                       : fmt::format("{} must be JSON:", source.subject);
+    const std::string subject =
+        source.subject.empty() ? argument_text(source) + "," : fmt::format("{} must be JSON:", source.subject);
     return fail(Errc::invalid_argument, fmt::format("{} {}", subject, parsed.error().message()), parsed.error());
   } else if (scalar.kind() == Scalar::Kind::uuid) {
     is_json = parsed && !parsed->is_number();

@@ -31,6 +31,7 @@ struct ValueSource {
   std::function<bool(const TypePlace&, JsonView, ValueWriter&)> read_spelling = {};
   /// `route`, `web` and `transaction` each accept less than the other styles, which accept the same.
   detail::JsonStyle style = detail::JsonStyle::stored;
+  std::string_view parameter = {};  ///< the name of the argument, if it has one
 };
 
 /// Arrays, and the objects of structures that name their fields, give the same bytes as flotilla::json_arguments().

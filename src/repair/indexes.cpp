@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <new>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include <fmt/format.h>
@@ -15,6 +16,7 @@
 #include "schema/compatibility/rule_check.hpp"
 #include "schema/compatibility/type_check.hpp"
 #include "schema/declared/declared.hpp"
+#include "schema/declared/duplicates.hpp"
 #include "state/copies/stored_tree.hpp"
 #include "state/rows/checksums.hpp"
 #include "state/values/row_errors.hpp"
@@ -41,6 +43,17 @@ class IndexComparison {
   /// Also counts the pairs that a build of the index has written to sorted runs, but has not merged into the index yet.
   void include(state::StoredTree unmerged) { unmerged_.emplace(std::move(unmerged)); }
 
+  /// Also counts the entries that wait because they are duplicates. `index` is the name of the index's table.
+  void include_duplicates(state::StoredTree all, std::string_view index) {
+    const Bytes prefix = state::Duplicates::prefix_of(index);
+    const auto read = all.each([&](std::string_view key, std::string_view value) {
+      Entries::value_type entry;
+      if (key.starts_with(prefix) && decode_value(value, entry)) duplicates_.insert(std::move(entry));
+      return true;
+    });
+    if (!read) error_ = read.error();
+  }
+
   /// Returns what is wrong with the index; empty if nothing is.
   Result<std::string> run() {
     const bool has_sums = declared_ != nullptr || index_.has_one_per_row;
@@ -63,6 +76,7 @@ class IndexComparison {
   void each_entry(Check check) {
     each(pairs_, check, index_.is_log_structured.has_value());
     if (unmerged_) each(*unmerged_, check, true);
+    for (const auto& [entry, value] : duplicates_) (this->*check)(entry, value);
   }
   void each(state::StoredTree& tree, Check check, bool has_runs = false) {
     if (is_finished()) return;
@@ -130,13 +144,15 @@ class IndexComparison {
   }
   void find_pairs(std::string_view key, std::string_view row) {
     for (const auto& [entry, value] : entries_of(key, row)) {
-      if (get(pairs_, entry) != value) report("lacks a key that this program computes for", key);
+      if (!duplicates_.contains({entry, value}) && get(pairs_, entry) != value)
+        report("lacks a key that this program computes for", key);
     }
   }
 
   state::StoredTree rows_;
   state::StoredTree pairs_;
   std::optional<state::StoredTree> unmerged_;
+  std::set<Entries::value_type> duplicates_;
   const state::StoredTable& table_;
   const state::StoredIndex& index_;
   const detail::IndexDeclaration* const declared_;
@@ -190,6 +206,8 @@ Result<std::vector<ExaminedIndex>> examine_indexes(files::File& file, const stat
                                  declared);
       if (content.schema->notes().sorts(name, index.name))
         comparison.include(tree_named(file, content, std::string(state::sorting_table)));
+      if (index.may_have_duplicates())
+        comparison.include_duplicates(tree_named(file, content, std::string(state::duplicates_table)), own);
       const auto problem = comparison.run();
       if (!problem) return fail(problem.error());
       examined.push_back({own, declared != nullptr,

@@ -35,7 +35,7 @@ std::vector<std::string> Program::command_labels() const {
 
 Shapes Program::command_shapes() const {
   Shapes shapes = shapes_of(commands_);
-  add_constraint_notes(shapes, declarations(), settings_.auto_migrate);
+  add_constraint_notes(shapes, declarations());
   add_notes(shapes);
   if (settings_.run) settings_.run->add_to(shapes);
   return shapes;

@@ -29,7 +29,7 @@ class Program {
  public:
   struct Settings {
     LogSink log_sink = {};
-    bool auto_migrate = false;
+    std::string build_id = {};         ///< see Options
     std::optional<RunNotes> run = {};  ///< of a member
   };
   /// `store` must live as long as this.

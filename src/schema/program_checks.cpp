@@ -55,8 +55,8 @@ std::optional<std::string> retyped_timer(const ReadTxn& txn, const std::set<std:
 }
 
 /// One build can declare different tables, so its text includes them.
-std::string build_text(const ProgramNotes& notes) {
-  return fmt::format("{:016x}", detail::hash_of_name(fmt::format("{} {}", build_id({}), notes.fingerprint),
+std::string build_text(const ProgramNotes& notes, std::string_view named) {
+  return fmt::format("{:016x}", detail::hash_of_name(fmt::format("{} {}", build_id(named), notes.fingerprint),
                                                      detail::hash_of_name(encode_value(notes.meanings))));
 }
 
@@ -66,13 +66,13 @@ void Program::add_notes(Shapes& shapes) const {
   notes_.add_to(shapes);
   add_definitions(declarations(), shapes);
   if (!notes_.meanings.tables.empty() && !has_inherited_ && shapes.size() < Commands::commands_max)
-    shapes.emplace(verified_label, build_text(notes_));
+    shapes.emplace(verified_label, build_text(notes_, settings_.build_id));
 }
 
 /// Runs a check on the data of a store. A damaged one passes, because its member must run to be repaired.
 Result<void> Program::check_on(const Store& store, Result<void> (Program::*check)(const Data&)) {
   const auto nodes = store.machine().nodes();
-  const bool has_types = !notes_.meanings.tables.empty() || !notes_.parameters.empty();
+  const bool has_types = declarations().has_schema() || !notes_.parameters.empty();
   const auto had_types = [](const auto& member) { return member.second.size() > member.second.count(RunNotes::label); };
   if (!store.schema() && !has_types && std::ranges::none_of(nodes->shapes, had_types)) return {};
   const auto txn = store.read();
@@ -123,7 +123,7 @@ void Program::warn(const std::string& line) {
 /// A member records its session only after this check. So the sessions in the data say which builds have verified it.
 Provenance Program::provenance_in(const Nodes& nodes, bool is_own_data) const {
   Provenance provenance;
-  const std::string own_build = build_text(notes_);
+  const std::string own_build = build_text(notes_, settings_.build_id);
   std::size_t members = 0, writers = 0, same_builds = 0;
   for (const auto& [id, shapes] : nodes.shapes) {
     if (nodes.commands.at(id).empty()) continue;
@@ -211,7 +211,7 @@ Result<void> Program::check_semantics(const Data& data, bool is_own_data) {
   std::vector<std::string> warnings;
   const auto misreading = [&](const ProgramNotes& writer) {
     const auto problem = misread_rows(data.txn, program, writer, warnings);
-    return problem ? problem : misread_timers(data.txn, commands_, writer, notes_, warnings);
+    return problem ? problem : misread_timers(data.txn, commands_, writer, notes_);
   };
   std::optional<ProgramNotes> previous;
   std::vector<const Shapes*> rows;
@@ -222,7 +222,9 @@ Result<void> Program::check_semantics(const Data& data, bool is_own_data) {
   if (is_own_data)
     is_unchanged_ = previous && previous->parameters == notes_.parameters && previous->meanings == notes_.meanings;
   const Programs others(rows);
-  std::optional<std::string> problem = misreading(previous.value_or(notes_));
+  ProgramNotes unknown = notes_;
+  unknown.name_edits.reset();
+  std::optional<std::string> problem = misreading(previous.value_or(unknown));
   if (problem ? others.are_all_known() : !previous && !is_unchanged_) {
     for (const ProgramNotes& other : others.known()) {
       problem = misreading(other);

@@ -14,6 +14,7 @@
 #include "flotilla/testing.hpp"
 #include "schema/compatibility/verify.hpp"
 #include "schema/migration/driver.hpp"
+#include "schema/migration/plan.hpp"
 #include "state/store.hpp"
 #include "state/txn/read_value.hpp"
 #include "testing/final_history.hpp"
@@ -32,6 +33,7 @@ constexpr std::size_t members_max = 9;
 constexpr std::size_t map_size_max = std::size_t{1} << 30;
 constexpr std::size_t segment_bytes_max = 256u << 10;  // each new segment is filled with zeros
 constexpr Duration settled_limit = 10min;
+constexpr Duration due_step_limit = 10s;
 
 std::string host_of(std::size_t member) {
   return fmt::format("10.0.0.{}", member + 1);
@@ -93,6 +95,8 @@ struct Cluster::Parts {
   void outside_members(std::function<void()> act);
   void strike();
   std::optional<std::string> unsettled() const;
+  /// Whether a migration step is about to start by itself. Requires: all members run.
+  bool has_due_step() const;
 
   TempDir directory;
   SimScheduler scheduler;
@@ -109,6 +113,7 @@ struct Cluster::Parts {
   std::shared_ptr<char> calls = std::make_shared<char>();  ///< unfinished calls since the last settle() share it
   std::uint64_t settled = 0;  ///< how often. The repairs of earlier faults must not undo what a test does afterwards
   Duration begin{};
+  std::optional<bool> auto_migrate;
   bool passing = false;       ///< time passes
   std::exception_ptr thrown;  ///< see noting_exceptions()
 };
@@ -116,6 +121,7 @@ struct Cluster::Parts {
 void Cluster::Parts::add(std::size_t member, const Commands& commands, const ClusterOptions& options) {
   MachineOptions machine;
   static_cast<Options&>(machine) = options.options;
+  auto_migrate = machine.auto_migrate;
   machine.host = host_of(member);
   machine.data_dir = directory / std::to_string(member);
   machine.listen = machine.host + ":7000";
@@ -238,6 +244,12 @@ void Cluster::Parts::strike() {
 }
 
 /// Says what keeps the members from having the same state, if anything.
+bool Cluster::Parts::has_due_step() const {
+  const auto has_failed = [](const Status::Step& step) { return step.state == Status::Step::State::failed; };
+  return auto_migrate != false &&
+         state::next_step(machines[0]->status().steps, auto_migrate.has_value(), has_failed) != nullptr;
+}
+
 std::optional<std::string> Cluster::Parts::unsettled() const {
   std::set<Index> applied;
   for (std::size_t i = 0; i < machines.size(); ++i) {
@@ -491,7 +503,12 @@ Result<void> Cluster::settle() {
   const std::weak_ptr earlier_calls = std::exchange(parts.calls, std::make_shared<char>());
   std::optional<std::string> reason;
   const auto settled = [&] { return differs() || (!(reason = parts.unsettled()) && earlier_calls.expired()); };
-  const bool done = run_until(settled, settled_limit);
+  bool done = run_until(settled, settled_limit);
+  // A step may never begin, for example because the members have different programs.
+  if (done && !differs() && parts.has_due_step()) {
+    run_until([&] { return settled() && (differs() || !parts.has_due_step()); }, due_step_limit);
+    done = run_until(settled, settled_limit);
+  }
   ++parts.settled;
   if (differs()) return fail(*parts.referee.difference());
   if (parts.failed_start) return fail(*std::exchange(parts.failed_start, std::nullopt));

@@ -26,7 +26,7 @@ namespace {
 
 constexpr auto by_parent = model::reference("by_parent", model::TableName<int>{"comments"}, &Comment::parent).cascade();
 constexpr auto comments = model::table<int, Comment>("comments", by_parent, model::total("replies", &Comment::parent));
-constexpr Command<void(int, int)> grow{"grow"};
+constexpr Command<void(int, int)> grow{"grow", "first", "count"};
 constexpr Command<std::uint64_t()> remove_root{"remove_root"};
 
 /// Makes a tree in which each row has so many replies.

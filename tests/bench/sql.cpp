@@ -232,7 +232,7 @@ void measure_memory(const ReadTxn& txn) {
 }
 
 Result<bool> run(const std::filesystem::path& directory, int count, bool wants_memory) {
-  static constexpr Command<void(int, int)> fill{"fill"};
+  static constexpr Command<void(int, int)> fill{"fill", "first", "count"};
   static constexpr model::Query<bool()> measure{"measure"};
   static constexpr model::Query<std::vector<Row>(std::size_t, int)> one{"one"};
   const std::uint64_t keys = count / orders_per_customer;

@@ -31,7 +31,7 @@ namespace {
 constexpr auto payments = model::table<int, Payment>(
     "payments", model::unique("by_reference", &Payment::reference), model::index("by_account", &Payment::account),
     model::index("by_time", &Payment::time), model::total("balance", &Payment::account).sum(&Payment::cents));
-constexpr Command<void(int, int)> fill{"fill"};
+constexpr Command<void(int, int)> fill{"fill", "first", "count"};
 
 void run_fill(WriteTxn& txn, int first, int end) {
   for (int id = first; id < end; ++id)

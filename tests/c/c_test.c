@@ -77,8 +77,9 @@ static int find(const char* key) {
   return code;
 }
 
-static void note_warning(void* context, int level, flotilla_bytes line) {
-  if (level == 2 && is(line, "command 'store' was registered twice; the last one is used")) sem_post(context);
+static void note_ready(void* context, int level, flotilla_bytes line) {
+  static const char ready[] = "ready for cluster";
+  if (level == 1 && line.size > sizeof ready && memcmp(line.data, ready, sizeof ready - 1) == 0) sem_post(context);
 }
 
 static void a_database_opens_only_with_valid_options(const char* directory) {
@@ -89,8 +90,9 @@ static void a_database_opens_only_with_valid_options(const char* directory) {
   OK(flotilla_options_set(options, "data_dir", directory));
   OK(flotilla_options_set(options, "map_size", "0.1 GB"));
   CHECK(flotilla_options_set(options, "map_size", "1,5 GB") == FLOTILLA_INVALID_ARGUMENT);
-  OK(flotilla_options_set_log(options, note_warning, &happened));
-  for (int i = 0; i < 2; ++i) OK(flotilla_options_add_command(options, "store", 1, 0, store, &runs));
+  OK(flotilla_options_set_log(options, note_ready, &happened));
+  OK(flotilla_options_add_renamed(options, "amount", "count"));
+  OK(flotilla_options_add_command(options, "store", 1, 0, store, &runs));
   CHECK(flotilla_options_add_query(options, "look_up", FLOTILLA_REMOVING, look_up, NULL) == FLOTILLA_INVALID_ARGUMENT);
   OK(flotilla_options_add_query(options, "look_up", 0, look_up, NULL));
   OK(flotilla_options_add_tokens(options));
@@ -106,7 +108,7 @@ static void a_database_opens_only_with_valid_options(const char* directory) {
   OK(flotilla_options_set(options, "bootstrap", "true"));
   OK(flotilla_open(options, &db));
   flotilla_options_free(options);
-  CHECK(sem_trywait(&happened) == 0);
+  sem_wait(&happened);
   OK(flotilla_wait_ready(db, 1, FLOTILLA_DEFAULT_TIMEOUT));
 }
 

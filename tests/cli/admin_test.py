@@ -162,15 +162,13 @@ class Timers(AdminCase):
         self.ask(restored, 'migrate')
         self.assertIn('Oslo\\u001b', self.ask(restored, 'get', 'users', '7'))
 
-    def test_failed_timers_take_bounded_space(self):
+    def test_no_failed_timer_is_discarded(self):
         member = self.serve(application('timers'))
         self.call(member, 'plan', 1200, 0, 'tick', 'no number')
-        self.assertEqual(len(self.failed(member, 1000)), 1000)
-        self.assertIn('200 earlier ones were discarded', ' '.join(self.ask(member, 'status').split()))
         self.call(member, 'plan', 20, 0, 'tick', 'x' * 1_000_000)
-        self.assertEqual(len(self.failed(member, 16)), 16)
-        self.assertEqual(member.status()['discarded_timers'], 1204)
-        self.assertEqual(self.ask(member, 'timers', 'drop', '--command', 'tick'), 'Dropped 16 timers.\n')
+        self.assertEqual(len(self.failed(member, 1220)), 1220)
+        self.assertIn('1220 timers have failed', ' '.join(self.ask(member, 'status').split()))
+        self.assertEqual(self.ask(member, 'timers', 'drop', '--command', 'tick'), 'Dropped 1220 timers.\n')
         self.assertNotIn('timer', self.ask(member, 'status'))
 
     def test_wrong_usage_cancels_nothing(self):
@@ -255,7 +253,7 @@ class Corrections(AdminCase):
         for key in 5000, 5001:
             self.call(member, 'save', key, ['mail7', 'Oslo', []])
         self.restart(member, correctable('indexes'))
-        self.assertRegex(self.refused(member, 'migrate'), '5000 and 5001 of users.*`flotilla put` or `flotilla del`')
+        self.assertRegex(self.refused(member, 'migrate'), '2 rows need another key.*`flotilla put` or `flotilla del`')
         self.ask(member, 'put', 'users', 5000, user('other', 'Oslo'))
         self.assertIn('7 and 5001 of users', self.refused(member, 'migrate'))
         self.ask(member, 'del', 'users', 5001)

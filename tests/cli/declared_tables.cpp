@@ -217,7 +217,7 @@ constexpr auto rates =
 constexpr model::Sequence bill_ids{"bill_ids"};
 
 void add_values(Commands& commands) {
-  commands.add(bills, samples, rates).add(model::import_into(samples)).add(model::import_into(rates));
+  commands.add(bills, bill_ids, samples, rates).add(model::import_into(samples)).add(model::import_into(rates));
   commands.add(model::correctable(bills, rates)).add(model::writable(samples));
   commands.add(model::import_into(bills, [](WriteTxn& txn, std::int64_t id, const Bill& bill) {
     bills(txn).put(id, bill);
@@ -254,7 +254,7 @@ void add_company(Commands& commands) {
 }
 
 void add_plans(Commands& commands) {
-  commands.add(Command<void(int, int, std::string, std::string)>{"plan"},
+  commands.add(Command<void(int, int, std::string, std::string)>{"plan", "count", "seconds", "command", "argument"},
                [](WriteTxn& txn, int count, int seconds, const std::string& command, const std::string& argument) {
                  for (; count > 0; --count) txn.schedule_after(std::chrono::seconds(seconds), command, {argument});
                });
@@ -287,7 +287,7 @@ int main(int count, char** arguments) {
   } else if (is_version("numbered")) {
     add_table(commands, numbered_users);
   } else if (is_version("renamed")) {
-    commands.add(model::table<int, RenamedUser>("users"));
+    commands.add(model::table<int, RenamedUser>("users", model::renamed<"city", "town">));
     commands.add(Command<void(int, std::string)>{"relocate"}, [](WriteTxn&, int, const std::string&) {});
   } else if (is_version("moved")) {
     add_table(commands, people);
@@ -325,7 +325,7 @@ int main(int count, char** arguments) {
     if (thing.note == "priceless") thing.price = std::numeric_limits<double>::infinity();
     things(txn).put(place, thing);
   });
-  commands.add(Command<void(std::string, std::string)>{"define"},
+  commands.add(Command<void(std::string, std::string)>{"define", "word", "text"},
                [](WriteTxn& txn, const std::string& word, const std::string& text) { words(txn).put(word, text); });
   commands.add(Command<void(int)>{"buy"}, [](WriteTxn&, int item) -> Result<void> {
     return model::reject(SoldOut{item, "a \"quoted\" ]"});

@@ -14,7 +14,8 @@ def application(version=''):
 
 class SchemaCase(ProgramCase):
     def serve(self, program, name='data', *options):
-        member = self.enterContext(Member(program, self.files / name, *options))
+        """The tests look at what holds before and during each step, so they begin the steps themselves."""
+        member = self.enterContext(Member(program, self.files / name, '--auto-migrate=false', *options))
         member.wait()
         return member
 
@@ -32,8 +33,10 @@ class SchemaCase(ProgramCase):
         self.assertEqual(status, 200, body)
 
     def filled(self, version=''):
-        member = self.serve(application(version))
+        member = self.serve(application('' if version == 'indexes' else version))
         self.call(member, 'fill', USERS)
+        if version == 'indexes':
+            self.restart(member, application(version))
         self.ask(member, 'migrate')
         return member
 

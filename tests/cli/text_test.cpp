@@ -44,14 +44,14 @@ TEST_CASE("--key-type reads and writes the keys of a typed table") {
   const std::string text = R"(["a\u0000",-128,18446744073709551615,"z"])";
   CHECK(type.encode(text, false).value() == key);
   CHECK(type.decode(key).value() == text);
-  CHECK(KeyType::parse("string")->decode("\x7f\xc2\x9b\xc2\xa3").value() == "\"\\u007f\\u009b\xc2\xa3\"");
+  CHECK(KeyType::parse("string").value().decode("\x7f\xc2\x9b\xc2\xa3").value() == "\"\\u007f\\u009b\xc2\xa3\"");
   CHECK(key.starts_with(type.encode(R"(["a\u0000",-128])", true).value()));
   CHECK_FALSE(key.starts_with(type.encode(R"(["a"])", true).value()));
   for (const char* wrong :
        {"a", R"(["a"])", R"(["a",128,1,"z"])", R"(["a",1,-1,"z"])", R"(["a",1.5,1,"z"])", R"(["a",1,1,"z",1])"})
     CHECK_FALSE(type.encode(wrong, false));
   for (const char* wrong : {"", "i64,", "int"}) CHECK_FALSE(KeyType::parse(wrong));
-  for (const char* wrong : {"a", "abc"}) CHECK_FALSE(KeyType::parse("u16")->decode(wrong));
+  for (const char* wrong : {"a", "abc"}) CHECK_FALSE(KeyType::parse("u16").value().decode(wrong));
 }
 
 TEST_CASE("a prefix ends before the next key that does not begin with it") {

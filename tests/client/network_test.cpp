@@ -35,7 +35,7 @@ constexpr Tag tag = 0x80;
 constexpr std::chrono::milliseconds ample = 30s;
 
 Address at(const std::string& host, const Address& port_of) {
-  return net::format_address(host, net::parse_address(port_of)->port);
+  return net::format_address(host, net::parse_address(port_of).value().port);
 }
 
 bool says(const std::string& text, const std::string& part) {

@@ -31,10 +31,9 @@ TEST_CASE("versions of a command are registered beside each other") {
   CHECK(commands.find("a", 3) == nullptr);
   CHECK_FALSE(commands.removes("a"));
   CHECK(commands.removes("a", 2));
-  CHECK(commands.replaced().empty());
+  CHECK(refusal(Commands().add("a", 2, nothing).add(commands)).starts_with("the command 'a@2' is registered twice"));
   Commands all;
-  all.add("a", 2, nothing).add(commands);
-  CHECK(all.replaced() == std::vector<std::string>{"a@2"});
+  all.add("a", 2, nothing).replace(commands);
   CHECK(all.removes("a", 2));
   CHECK(refusal(all).empty());
 }

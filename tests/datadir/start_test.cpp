@@ -159,7 +159,7 @@ TEST_CASE("an only voter applies its whole log at its start, even entries above 
   const datadir::DataDir again = start();
   CHECK(again.log().recovered().commit_index < last);
   CHECK(again.store().applied_index() == last);
-  CHECK(again.store().read()->table("t").get("key") == "value");
+  CHECK(again.store().read().value().table("t").get("key") == "value");
 }
 
 TEST_CASE("a database is refused if the log has another term at the applied index") {

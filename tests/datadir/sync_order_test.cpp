@@ -99,7 +99,7 @@ TEST_CASE("whichever file call of close() fails, the checkpoint is not ahead of 
     disk.crash([] { return false; });
     const auto again = start(disk);
     REQUIRE_MESSAGE(again.has_value(), (again ? "" : again.error().message()));
-    if (is_closed) CHECK(again->store().read()->table("t").get("k") == "v");
+    if (is_closed) CHECK(again->store().read().value().table("t").get("k") == "v");
   }
 }
 

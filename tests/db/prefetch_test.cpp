@@ -15,7 +15,7 @@ using namespace flotilla;
 namespace {
 
 constexpr auto balances = model::table<std::string, std::int64_t>("balances");
-constexpr Command<void(std::string, std::string, std::int64_t)> pay{"pay"};
+constexpr Command<void(std::string, std::string, std::int64_t)> pay{"pay", "from", "to", "cents"};
 
 Commands paying_commands() {
   Commands commands;
@@ -42,7 +42,7 @@ TEST_SUITE("member.prefetch") {
     CHECK(test::hinted_keys(commands, "pay", Arguments({"alice", "bob", "5"})).empty());
     CHECK(test::hinted_keys(commands, "pay", {}).empty());
 
-    static constexpr TableOf<std::int64_t, int> amounts{"amounts"};
+    static constexpr auto amounts = model::table<std::int64_t, int>("amounts");
     commands.prefetch(pay, [](auto& keys, auto&, auto&, std::int64_t cents) { keys.add(amounts, cents); });
     CHECK(test::hinted_keys(commands, "pay", pay.arguments("a", "b", 5)) == "amounts:" + amounts.key(5) + " ");
   }

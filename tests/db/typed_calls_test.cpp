@@ -5,6 +5,7 @@
 #include <sstream>
 
 #include "flotilla/asio.hpp"
+#include "flotilla/model.hpp"
 #include "flotilla/model/query.hpp"
 #include "flotilla/testing.hpp"
 #include "flotilla/typed.hpp"
@@ -16,11 +17,11 @@ namespace {
 
 constexpr Command<int(std::string, int)> add_points{"add_points"};
 constexpr Command<void(std::string)> add_point_later{"add_point_later"};
-constexpr TableOf<std::string, int> points{"points"};
+constexpr auto points = model::table<std::string, int>("points");
 
 Commands point_commands() {
   Commands commands;
-  commands.add(add_points, [](WriteTxn& txn, const std::string& player, int more) {
+  commands.add(points).add(add_points, [](WriteTxn& txn, const std::string& player, int more) {
     points(txn).put(player, points(txn).get(player).value_or(0) + more);
     return *points(txn).get(player);
   });

@@ -23,7 +23,7 @@ int new_code(const int& id, const int&) {
   while (id == held_row && is_held) std::this_thread::sleep_for(1ms);
   return id == row_count - 1 && is_edited ? -1 : id;
 }
-constexpr Command<void(int, int)> fill{"fill"};
+constexpr Command<void(int, int)> fill{"fill", "first", "end"};
 constexpr model::Query<int()> count{"count"};
 
 Commands program(int (*code)(const int&, const int&)) {

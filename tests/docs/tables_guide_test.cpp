@@ -195,7 +195,7 @@ TEST_CASE("a schema changes as the guide says") {
     return std::size_t{0};
   });
   commands.add(greet_vips, 2, run_greet_vips, model::needs(customers, with_tier, by_tier));
-  testing::Cluster cluster(commands, {.members = 1});
+  testing::Cluster cluster(commands, {.members = 1, .options = {.auto_migrate = false}});
   CHECK(cluster.call(0, greet_vips) == 0U);
   REQUIRE(cluster.migrate(0));
   CHECK(cluster.call(0, greet_vips) == 1U);
@@ -231,7 +231,8 @@ TEST_CASE("a table is renamed, and another one gets wider keys, as the guide say
   const auto fill = [](WriteTxn& txn, const Args&) {
     return users(txn).put(1, {}), payments(txn).put(2, Money(3)), Bytes();
   };
-  testing::Cluster cluster(Commands().add(users, payments).add("fill", fill), {.members = 1});
+  testing::Cluster cluster(Commands().add(users, payments).add("fill", fill),
+                           {.members = 1, .options = {.auto_migrate = false}});
   REQUIRE((cluster.migrate(0) && cluster.command(0, "fill", {})));
   cluster.close(0);
   cluster.set_program(0, Commands().add(members, sales));

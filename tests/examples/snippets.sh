@@ -44,7 +44,6 @@ hello
 90
 alice: 1
 order 1
-1: alice
 reached: 1
 accounts/alice
 result: ""

@@ -45,8 +45,8 @@ inline void check_indexes_against_new_ones(const flotilla::ReadTxn& txn) {
   commands.add(Schema::warehouses, Schema::districts);
   commands.add(Schema::customers, Schema::orders).add(copy, [&](flotilla::WriteTxn& to) {
     for (const auto& [key, row] : customers) {
-      Schema::warehouses(to).insert(key.w, {});
-      Schema::districts(to).insert({key.w, key.d}, {});
+      static_cast<void>(Schema::warehouses(to).insert(key.w, {}));
+      static_cast<void>(Schema::districts(to).insert({key.w, key.d}, {}));
     }
     for (const auto& [key, row] : customers) Schema::customers(to).put(key, row);
     for (const auto& [key, row] : orders) Schema::orders(to).put(key, row);

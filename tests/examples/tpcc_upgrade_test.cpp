@@ -21,7 +21,8 @@ using Step = flotilla::Status::Step;
 
 /// Begins a transaction on a random member every 20 ms.
 struct LoadedCluster {
-  explicit LoadedCluster(std::uint64_t seed) : random(seed), cluster(one.commands, {.seed = seed}) {
+  explicit LoadedCluster(std::uint64_t seed)
+      : random(seed), cluster(one.commands, {.seed = seed, .options = {.auto_migrate = false}}) {
     REQUIRE(cluster.migrate(0));
     REQUIRE(cluster.call(0, choose_scale, small));
     for (const auto& call : loading_calls(small)) REQUIRE(cluster.command(0, call.name, call.views()));

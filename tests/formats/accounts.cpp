@@ -83,7 +83,12 @@ Commands program_with(const Accounts& table, const ByCity& cities = by_city) {
   commands.add(appoint, [&table](WriteTxn& txn, int id, Rank rank) {
     table(txn).update(id, [&](Row& row) { row.rank = rank; });
   });
-  commands.add(Command<void(int, int, Rank)>{"appoint_later"}, [](WriteTxn& txn, int seconds, int id, Rank rank) {
+#if FLOTILLA_VERSION_MAJOR >= 2
+  constexpr Command<void(int, int, Rank)> appoint_later{"appoint_later", "seconds", "id", "rank"};
+#else
+  constexpr Command<void(int, int, Rank)> appoint_later{"appoint_later"};
+#endif
+  commands.add(appoint_later, [](WriteTxn& txn, int seconds, int id, Rank rank) {
     txn.schedule_after(std::chrono::seconds(seconds), appoint(id, rank));
   });
   if constexpr (std::is_same_v<Row, Large>) {

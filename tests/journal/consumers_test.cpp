@@ -152,10 +152,10 @@ TEST_CASE("the checkpoints of a replay do not overtake the journal") {
   SUBCASE("when it runs the commands") {
     lose_redo_log(options.data_dir);
     Commands failing = mailing_commands();
-    failing.add("order", [sound = *failing.find("order", 1)](WriteTxn& txn, const Args& args) {
+    failing.replace(Commands().add("order", [sound = *failing.find("order", 1)](WriteTxn& txn, const Args& args) {
       if (args[0] == "190") throw StopMember("on purpose");
       return sound(txn, args);
-    });
+    }));
     REQUIRE_FALSE(DB::open(options, failing));
   }
   SUBCASE("when it redoes their effects") {}
@@ -213,10 +213,10 @@ TEST_CASE("a changed replay stops the consumers that have had the old effects, o
   }
   for (const std::size_t member : members) cluster.stop(member);
   Commands changed = mailing_commands();
-  changed.add("order", [](WriteTxn& txn, const Args&) {
+  changed.replace(Commands().add("order", [](WriteTxn& txn, const Args&) {
     txn.notify("mail", "new");
     return Bytes();
-  });
+  }));
   cluster.options(0).accept_changed_replay = true;
   for (const std::size_t member : members) cluster.start(member, changed);
   for (const std::size_t member : {1, 0})

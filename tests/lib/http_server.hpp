@@ -33,7 +33,7 @@ struct Order {
   std::optional<double> price;
   static constexpr std::array field_names{"item", "count", "price"};
 };
-inline constexpr Command<std::int64_t(std::int64_t, std::int64_t)> add{"add"};
+inline constexpr Command<std::int64_t(std::int64_t, std::int64_t)> add{"add", "left", "right"};
 inline constexpr Command<std::tuple<Order, std::map<std::string, bool>>(Order, std::vector<std::string>)> order{
     "order"};
 inline constexpr Command<void()> nothing{"nothing"};

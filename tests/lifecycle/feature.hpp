@@ -24,10 +24,8 @@ class World;
 inline constexpr std::size_t member_count = 3;
 
 enum class Verdict {
-  right,        ///< must be accepted
-  rename,       ///< must be accepted and announced
-  like_rename,  ///< is wrong, but looks like a rename. It must be announced, and its author then takes it back
-  wrong,        ///< may be refused. If it is accepted, all answers must still be right
+  right,  ///< must be accepted
+  wrong,  ///< may be refused. If it is accepted, all answers must still be right
 };
 
 /// A version of a part, named after the edit that makes it.
@@ -35,7 +33,7 @@ struct Edit {
   std::string name = "first";
   std::string after = "first";  ///< the version that is edited
   Verdict verdict = Verdict::right;
-  std::vector<std::string> words = {};     ///< what the refusal or the announcement must say
+  std::vector<std::string> words = {};     ///< what the refusal must say
   std::vector<std::string> remedies = {};  ///< the versions that follow the advice of the refusal
   /// Earlier entries may have other effects in this version, so only a member that has applied them all gets it.
   bool changes_writes = false;

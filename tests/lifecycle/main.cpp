@@ -3,7 +3,8 @@
 // - Every answer agrees with the model, or is refused with a cause that is true.
 // - No acknowledged write is lost, and no member diverges.
 // - The remedy that an error names works.
-// - A right edit is accepted, and one that looks like a rename is announced.
+// - No acknowledged write breaks a constraint that all members declare.
+// - A right edit is accepted.
 #include <unistd.h>
 
 #include <charconv>

@@ -35,19 +35,6 @@ std::vector<Change> changes_of(const World& world, std::size_t member, const Pro
   return changes;
 }
 
-void check_announcement(World& world, std::size_t member, const Change& change) {
-  std::vector<std::string> words = change.edit->words;
-  words.insert(words.end(), {"renamed", change.part->name});
-  if (std::ranges::none_of(world.warnings(), [&](const std::string& line) { return says(line, words); }))
-    throw Violation("a rename is not announced", "the log has no warning about " + change.part->name);
-  world.count("renames announced in the log");
-  if (!is_deployed(world)) return;
-  const std::vector<Status::Step> steps = world.cluster().status(member).steps;
-  if (std::ranges::none_of(steps, [&](const Status::Step& step) { return says(step.note, words); }))
-    throw Violation("a rename is not announced", "the plan has no note about " + change.part->name);
-  world.count("renames announced in the plan");
-}
-
 /// A member that was rolled back during a step refuses each further piece of it, also while another member restarts.
 bool is_of_earlier_rollback(const World& world, std::size_t restarted, const std::string& line) {
   for (const auto& part : world.features()) {
@@ -110,13 +97,7 @@ Result<void> install(World& world, std::size_t member, const Program& program, b
     world.count("remedy: close the former program first");
     started = restart(Stop::close);
   }
-  if (!started) return started;
-  for (const Change& change : changes) {
-    const bool is_rename = change.edit->verdict == Verdict::rename || change.edit->verdict == Verdict::like_rename;
-    if (is_rename && !change.is_rollback && !change.part->rollout.may_have_steps)
-      check_announcement(world, member, change);
-  }
-  return {};
+  return started;
 }
 
 void upgrade_offline(World& world, Feature& part) {
@@ -124,6 +105,7 @@ void upgrade_offline(World& world, Feature& part) {
   for (std::size_t member = 0; member < member_count; ++member) world.stop(member, Stop::close);
   world.say(fmt::format("all members get \"{}\" in {}", part.versions[part.rollout.target].name, part.name));
   part.rollout.installed.fill(part.rollout.target);
+  if (world.is_automatic()) world.allow_steps();
   world.revive();
   world.count("remedy: close all members");
 }
@@ -209,13 +191,6 @@ void abandon_release(World& world) {
   }
 }
 
-void allow_steps(World& world) {
-  for (const auto& part : world.features()) {
-    Rollout& rollout = part->rollout;
-    rollout.may_have_steps |= rollout.is_pending() && rollout.all_have(rollout.edit);
-  }
-}
-
 /// The tables whose data a step of this member's plan has yet to discard.
 std::vector<std::string> doomed_tables(World& world, std::size_t member) {
   std::vector<std::string> tables;
@@ -248,7 +223,7 @@ void migrate(World& world) {
   const std::size_t member = world.any_running();
   const std::vector<std::string> doomed = doomed_tables(world, member);
   world.say(fmt::format("member {} migrates", member));
-  allow_steps(world);
+  world.allow_steps();
   const bool joins_step =
       std::ranges::count(world.cluster().status(member).steps, Status::Step::State::running, &Status::Step::state) > 0;
   Result<void> done = world.migrate(member);
@@ -282,7 +257,7 @@ void begin_step(World& world) {
   const std::vector<Status::Step> steps = world.cluster().status(member).steps;
   if (steps.empty()) return;
   world.say(fmt::format("member {} begins to {}", member, steps.front().description()));
-  allow_steps(world);
+  world.allow_steps();
   std::optional<bool> has_begun;
   world.cluster().begin_step(
       member, [&](const Result<Bytes>& result) { has_begun = result.has_value(); }, 5u << world.draw(5));
@@ -301,16 +276,8 @@ class Releases final : public Feature {
              {"step", 6, begin_step},
              {"migrate", 3, migrate},
              {"finish", 1, finish_release}};
-    expected = {"edits migrated",
-                "wrong edits refused",
-                "renames announced in the log",
-                "renames announced in the plan",
-                "remedy: another edit",
-                "rollbacks",
-                "rollbacks refused",
-                "early migrations refused",
-                "migrations failed",
-                "steps beside other actions"};
+    expected = {"edits migrated",    "wrong edits refused",      "remedy: another edit", "rollbacks",
+                "rollbacks refused", "early migrations refused", "migrations failed",    "steps beside other actions"};
   }
 
   void finish(World& world) override {
@@ -334,10 +301,6 @@ void make_edit(World& world, Feature& part, std::size_t version) {
   part.rollout.target = part.rollout.edit = version;
   const std::size_t member = world.draw(member_count);
   upgrade(world, member);
-  if (part.versions[version].verdict == Verdict::like_rename) {
-    part.rollout.target = part.rollout.base;
-    upgrade(world, member);
-  }
   world.check(member);
 }
 

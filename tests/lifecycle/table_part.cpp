@@ -103,7 +103,32 @@ std::optional<Id> TablePart::true_duplicate(const Error& error, Model rows) cons
   return std::nullopt;
 }
 
+std::vector<const Order*> TablePart::common_unique_indexes() const {
+  std::vector<const Order*> common;
+  for (const Order& order : code_on(0).orders) {
+    const auto is_it = [&](const Order& one) { return one.index == order.index && one.is_unique && !one.is_dropped; };
+    if (std::ranges::all_of(rollout.installed,
+                            [&](std::size_t version) { return std::ranges::any_of(codes_[version].orders, is_it); }))
+      common.push_back(&order);
+  }
+  return common;
+}
+
+void TablePart::require_free_keys(const Model& before) const {
+  if (rollout.is_mixed()) return;  // the members may compute different keys under one name
+  const Model old = as_seen_by(rollout.installed[0], before), now = as_seen_by(rollout.installed[0], meant);
+  for (const Order* order : common_unique_indexes()) {
+    const std::vector<Place> places = places_of(now, order->rank);
+    for (const auto& [key, id] : places) {
+      const bool is_new = !old.contains(id) || order->rank(old.at(id)) != key;
+      if (is_new && std::ranges::count(places, key, &Place::first) > 1)
+        throw Violation("a write gets past a unique index", fmt::format("row {} in {}", id, order->name()));
+    }
+  }
+}
+
 bool TablePart::excuses_write(const Error& error, const Model&) const {
+  if (awaits_constraint(error)) return !common_unique_indexes().empty();
   if (error == Errc::unknown_command) return rollout.is_mixed() && !codes_[rollout.base].put;
   const bool is_lossy = effects_[rollout.edit].discard != nullptr && !rollout.all_have(rollout.base);
   return is_not_ready(error) && is_lossy && (rollout.is_mixed() || versions[rollout.edit].suspends_indexes);
@@ -135,7 +160,9 @@ Result<Bytes> TablePart::put(World& world, std::size_t member, const Model& rows
                         rows.size() > 1 ? fmt::format(" and {} more", rows.size() - 1) : "", name));
   Result<Bytes> result = world.call(member, "put_" + name, {encode_value(rows)});
   if (result) {
+    const Model before = meant;
     for (const auto& [id, facts] : as_seen_by(rollout.installed[member], rows)) meant[id] = facts;
+    require_free_keys(before);
     world.count(rollout.is_mixed() ? "writes while programs differ" : "writes");
   } else if (true_duplicate(result.error(), rows)) {
     world.count("duplicates refused");

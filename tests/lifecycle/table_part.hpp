@@ -95,6 +95,9 @@ class TablePart : public Feature {
 
  private:
   void write(World& world, Id first, Id count);
+  std::vector<const Order*> common_unique_indexes() const;
+  /// Throws if a row has got a key that another one has, whether or not the step of that index has run.
+  void require_free_keys(const Model& before) const;
   Model as_seen_by(std::size_t version, Model rows) const;
 
   std::vector<TableCode> codes_;

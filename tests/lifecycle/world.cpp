@@ -14,6 +14,10 @@ bool is_not_ready(const Error& error) {
   return model::error_as<model::NotReady>(error).has_value();
 }
 
+bool awaits_constraint(const Error& error) {
+  return is_not_ready(error) && says(error.message(), {"is not enforced yet"});
+}
+
 bool is_changed_replay(std::string_view line) {
   return says(line, {" of the log", "until it has a copy"});
 }
@@ -33,6 +37,9 @@ testing::ClusterOptions World::draw_options(std::uint64_t seed) {
   options.segment_bytes = 64u << 10;
   options.map_size = 16u << 20;
   options.trailing_entries = 8;
+  is_automatic_ = seed % 5 != 0;
+  if (!is_automatic_) options.auto_migrate = false;
+  count(is_automatic_ ? "stories with automatic steps" : "stories without automatic steps");
   if (draw(2) == 0) options.checkpoint_interval = 300ms;
   if (draw(3) == 0) options.check_interval = 1s;
   if (draw(2) == 0) {
@@ -69,6 +76,13 @@ std::size_t World::any_running() {
 void World::say(const std::string& line) {
   if (record_.is_verbose) fmt::print("{}\n", line);
   record_.lines.push_back(line);
+}
+
+void World::allow_steps() {
+  for (const auto& part : features_) {
+    Rollout& rollout = part->rollout;
+    rollout.may_have_steps |= rollout.is_pending() && rollout.all_have(rollout.edit);
+  }
 }
 
 Program World::program_of(std::size_t member) const {
@@ -124,6 +138,7 @@ Result<void> World::start(std::size_t member, const Program& program) {
   if (auto opened = open(member, program); !opened) return opened;
   if (auto serves = await_service(member); !serves) return serves;
   for (std::size_t at = 0; at < features_.size(); ++at) features_[at]->rollout.installed[member] = program[at];
+  if (is_automatic_) allow_steps();
   return {};
 }
 

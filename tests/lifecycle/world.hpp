@@ -41,6 +41,7 @@ using Program = std::vector<std::size_t>;
 
 bool says(std::string_view text, const std::vector<std::string>& words);
 bool is_not_ready(const Error& error);
+bool awaits_constraint(const Error& error);
 /// Whether a member says that its program cannot repeat what an earlier entry did, so that it waits for a snapshot.
 bool is_changed_replay(std::string_view line);
 
@@ -61,6 +62,11 @@ class World {
 
   void say(const std::string& line);
   void count(const std::string& what) { ++record_.counts[what]; }
+
+  /// Whether steps start by themselves, as they do by default.
+  bool is_automatic() const { return is_automatic_; }
+  /// Notes that the steps of each edit that all members have may begin.
+  void allow_steps();
 
   Program program_of(std::size_t member) const;
   Commands commands_of(const Program& program) const;
@@ -103,6 +109,7 @@ class World {
   Index newest_;
   std::uint64_t requests_ = 0;
   bool is_crash_planned_ = false;
+  bool is_automatic_ = true;
   std::unique_ptr<testing::Cluster> cluster_;
 };
 

@@ -49,26 +49,30 @@ struct Served {
   explicit Served(const Commands& commands)
       : db(DB::open(options(), commands).value()), client(Client::open({.addresses = {db.status().listen}}).value()) {}
   Options options() {
-    const auto note = [this](LogLevel, std::string_view line) {
-      has_warned = has_warned || line.find("without its new fields") != line.npos;
-    };
-    return {.data_dir = directory / "data", .listen = "127.0.0.1:0", .bootstrap = true, .log_sink = note};
+    return {.data_dir = directory / "data",
+            .listen = "127.0.0.1:0",
+            .bootstrap = true,
+            .log_sink = [](LogLevel, std::string_view) {},
+            .auto_migrate = false};
   }
-  std::atomic<bool> has_warned = false;
   testing::TempDir directory;
   DB db;
   Client client;
 };
 
 TEST_CASE("subscribers and clients get typed rows, before and after a layout") {
-  Served served(program_2());
+  // With a unique index, the table could not be filled before its steps.
+  static constexpr auto users = model::table<int, User>("users", with_tier, by_tier);
+  const auto promote_user = [](WriteTxn& txn, int id) {
+    return users(txn).update(id, [](User& user) { user.tier = 9; }), 2;
+  };
+  Served served(program<users, User>().add(promote, 2, promote_user, model::needs(users, with_tier)));
   REQUIRE_OK(served.db.call(fill, 0, 2500));
-  CHECK(served.has_warned);  // the rows have tier 0, but the layout computes another
   Mirror<int, User> near, far;
-  const Subscription local = model::subscribe(served.db, users_2, near.handler()).value();
-  const ClientSubscription remote = model::subscribe(served.client, users_2, far.handler()).value();
+  const Subscription local = model::subscribe(served.db, users, near.handler()).value();
+  const ClientSubscription remote = model::subscribe(served.client, users, far.handler()).value();
   for (auto* mirror : {&near, &far}) CHECK(mirror->once([](const auto&) { return true; }).size() == 2500);
-  CHECK(served.client.get(users_2, 100).value().value().tier == 2);
+  CHECK(served.client.get(users, 100).value().value().tier == 2);
 
   CHECK(served.client.status().value().steps == served.db.status().steps);
   REQUIRE_OK(served.client.migrate());
@@ -79,8 +83,8 @@ TEST_CASE("subscribers and clients get typed rows, before and after a layout") {
     const auto rows = mirror->once([](const auto& now) { return !now.contains(8); });
     CHECK(std::tuple(rows.size(), rows.at(6).tier, rows.at(7).tier) == std::tuple(2499U, 1, 9));
   }
-  CHECK(served.db.get(users_2, 7).value().value().tier == 9);
-  CHECK_FALSE(served.client.get(users_2, 8).value());
+  CHECK(served.db.get(users, 7).value().value().tier == 9);
+  CHECK_FALSE(served.client.get(users, 8).value());
   CHECK_SAYS(served.client.get(users_1, 7), "the row 7 of users cannot be read");
   const auto duplicate = served.client.call(save, 1, "2", 0);
   CHECK(model::error_as<model::Duplicate>(duplicate.error()).value().other == "2");
@@ -112,7 +116,7 @@ TEST_CASE("a call whose attempts time out takes effect once") {
   static constexpr model::Sequence runs{"runs"};
   static constexpr Command<std::int64_t()> slow{"slow"};
   std::promise<void> release;
-  Served served(Commands().add(slow, [released = release.get_future().share()](WriteTxn& txn) {
+  Served served(Commands().add(runs).add(slow, [released = release.get_future().share()](WriteTxn& txn) {
     released.wait();
     return runs.next(txn);
   }));

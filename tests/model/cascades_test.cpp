@@ -13,8 +13,8 @@ struct Child {
 constexpr auto parents = model::table<int, int>("parents");
 constexpr auto children =
     model::table<int, Child>("children", model::reference("by_parent", parents, &Child::parent).cascade());
-constexpr Command<void(int, int)> fill{"fill"};
-constexpr Command<void(int, int)> erase{"erase"};
+constexpr Command<void(int, int)> fill{"fill", "parent", "count"};
+constexpr Command<void(int, int)> erase{"erase", "parent", "bytes_left"};
 
 TEST_CASE("a cascade that is too large fails with its count, and one that just fits succeeds") {
   constexpr int rows = 60'000;

@@ -27,8 +27,8 @@ constexpr auto negated = model::table<long, User>(
         "users", [](int id) { return -long{id}; }, [](long id) { return static_cast<int>(-id); }),
     by_phone, by_digit);
 
-constexpr Command<void(long, long)> save{"save"};  ///< the phone number 0 removes the row
-constexpr Command<long(int)> sign_up{"sign_up"};   ///< so many; returns the last id
+constexpr Command<void(long, long)> save{"save", "id", "phone"};  ///< the phone number 0 removes the row
+constexpr Command<long(int)> sign_up{"sign_up"};                  ///< so many; returns the last id
 
 template <const auto& Table, int Sign = 1>
 Commands club() {

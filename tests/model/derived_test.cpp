@@ -101,7 +101,9 @@ TEST_CASE("each build calls the functions once for each row, and its next start 
     REQUIRE_OK(db.call(0, fill, row_count));
     for (const auto& [build, calls] : {std::pair(1, 0), {2, 3 * row_count}, {2, 0}, {1, 3 * row_count}}) {
       calls_of_functions = 0;
-      REQUIRE_OK(db.open(billing(table, build)));
+      if (calls > 0) REQUIRE_OK(db.open(billing(table, build)));
+      if (calls == 0) REQUIRE_OK((db.close(0), db.start(0)));
+      db.run_for(5s);
       CHECK(calls_of_functions == calls);
     }
   }
@@ -175,7 +177,8 @@ constexpr auto keys = model::table<std::pair<long, int>, bool>(
     model::dropped(model::reference("of", an_old_user, narrow_owner).cascade()));
 
 constexpr Command<void(int)> erase{"erase"};
-constexpr Command<void(int, int)> stray{"stray"};  ///< adds a row for this user to one of the three tables
+constexpr Command<void(int, int)> stray{"stray", "table",
+                                        "user"};  ///< adds a row for this user to one of the three tables
 
 Commands post(const auto& parents, const auto& by_field, const auto& by_key) {
   Commands commands;

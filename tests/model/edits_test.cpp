@@ -42,7 +42,7 @@ struct All {
   std::string owner = "nobody";
 };
 
-constexpr Command<void(int, std::string, int)> put{"put"};
+constexpr Command<void(int, std::string, int)> put{"put", "id", "tube", "size"};
 
 template <class Row>
 constexpr auto jobs(const auto&... parts) {
@@ -139,18 +139,51 @@ TEST_CASE("no error prints a removal as the only way if the field may have been 
   REQUIRE_OK(db.call(0, put, 1, "old", 10));
   db.close(0);
   const auto refusal = [&](const auto& table) { return db.set_program(0, Commands().add(table)), db.start(0); };
-  CHECK_SAYS(refusal(jobs<Renamed>()), R"(If you have renamed tube to queue, add `model::added<"retries">` to)");
-  const auto renamed = jobs<Renamed>(model::added<"retries">);
+  CHECK_SAYS(refusal(jobs<Renamed>()),
+             R"(If you have renamed tube to queue, add `model::renamed<"tube", "queue">, model::added<"retries">` to)");
+  CHECK_SAYS(refusal(jobs<Renamed>(model::added<"retries">)), R"(add `model::renamed<"tube", "queue">` to)");
+  const auto renamed = jobs<Renamed>(model::renamed<"tube", "queue">, model::added<"retries">);
   REQUIRE_OK(refusal(renamed));
   REQUIRE_OK(db.migrate(0));
   CHECK(renamed(db.txn()).at(1).queue == "old");
   db.close(0);
   CHECK_SAYS(refusal(jobs<Added>(model::added<"kicks">)), "it replaces the edit");
   const Result<void> both = refusal(jobs<Added>(model::layout("added_retries"), model::added<"kicks">));
-  CHECK_SAYS(both, "A field that was only renamed needs no edit");
+  CHECK_SAYS(both, "If you have also removed a field");
   CHECK(both.error().message().find("removed<") == std::string::npos);
   CHECK_SAYS(refusal(jobs<Renamed>(model::moved<"size", 3>, model::added<"retries">)), "List a new edit last");
   REQUIRE_OK(refusal(jobs<Renamed>(model::layout("added_retries"))));
+}
+
+TEST_CASE("a field can become optional, and a float a double") {
+  struct Strict {
+    std::string tube = "old";
+    float size = 0;
+  };
+  struct Loose {
+    std::optional<std::string> tube;
+    double size = 0;
+  };
+  static constexpr Command<void(Loose)> set{"set"};
+  static constexpr auto strict = jobs<Strict>();
+  static constexpr auto loose = jobs<Loose>(model::widened<"tube", std::string>, model::widened<"size", float>);
+  const auto setting = [](const auto& table) {
+    return Commands().add(table).add(set, [table](WriteTxn& txn, const Loose& row) { table(txn).put(2, row); });
+  };
+  Life db(Commands().add(strict).add("fill", [](WriteTxn& txn, const Args&) {
+    return strict(txn).put(1, {"old", 0.5F}), Bytes();
+  }));
+  REQUIRE_OK(db.command(0, "fill", {}));
+  CHECK_SAYS(db.open(setting(jobs<Loose>())),
+             R"(`model::widened<"tube", std::string>, model::widened<"size", float>`)");
+  REQUIRE_OK(db.open(setting(loose)));
+  REQUIRE_OK(db.call(0, set, {"new", 0.25}));
+  CHECK_SAYS(db.call(0, set, {std::nullopt, 0.25}), "cannot hold all of its fields");
+  CHECK_SAYS(db.call(0, set, {"new", 0.1}), "cannot hold all of its fields");
+  REQUIRE_OK(db.migrate(0));
+  REQUIRE_OK(db.call(0, set, {std::nullopt, 0.1}));
+  CHECK(std::tuple(loose(db.txn()).at(1).tube, loose(db.txn()).at(1).size) == std::tuple("old", 0.5));
+  CHECK(std::tuple(loose(db.txn()).at(2).tube, loose(db.txn()).at(2).size) == std::tuple(std::nullopt, 0.1));
 }
 
 TEST_CASE("a second edit of the same kind is printed with a name of its own") {

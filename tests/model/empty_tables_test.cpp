@@ -21,7 +21,7 @@ constexpr auto by_code = model::unique("by_code", &New::code);
 constexpr auto new_jobs = model::table<std::string, New>("jobs", by_code);
 constexpr auto others = model::table<int, int>("others");
 
-constexpr Command<void(int, int)> put{"put"};
+constexpr Command<void(int, int)> put{"put", "id", "value"};
 constexpr Command<void()> clear{"clear"};
 constexpr Command<void()> put_other{"put_other"};
 

@@ -70,7 +70,7 @@ Commands with() {
 /// A closed database that has migrated.
 class Stored {
  public:
-  explicit Stored(const Commands& first) : cluster_(first, {.members = 1}) {
+  explicit Stored(const Commands& first) : cluster_(first, {.members = 1, .options = {.auto_migrate = false}}) {
     REQUIRE_OK(cluster_.migrate(0));
     if (first.find("add") != nullptr) REQUIRE_OK(cluster_.call(0, add, 1));
   }
@@ -148,11 +148,13 @@ TEST_CASE("the fields of an index's keys cannot change places") {
              "the field city in the keys of the index customer.by_place has moved");
 }
 
-TEST_CASE("renaming a field is free, and so is a new optional one until it is recorded") {
+TEST_CASE("a rename and a new optional field can be taken back until they are recorded") {
+  const Commands renamed = Commands().add(model::table<int, Renamed>(
+      "customer", by_limit, model::renamed<"place", "address">, model::renamed<"balance", "cents">));
   Stored stored(first_program());
-  REQUIRE_OK(stored.open(with<int, Renamed>()));
+  REQUIRE_OK(stored.open(renamed));
   REQUIRE_OK(stored.open(first_program()));
-  REQUIRE_OK(stored.open(with<int, Renamed>()));
+  REQUIRE_OK(stored.open(renamed));
   CHECK(stored.cluster().status(0).steps.at(0).description() == "record the types of customer");
   REQUIRE_OK(stored.cluster().migrate(0));
   CHECK_SAYS(stored.open(first_program()), "lacks the field");

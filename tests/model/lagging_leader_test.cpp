@@ -17,6 +17,7 @@ struct BeforeLastStep {
     for (const char* host : {"10.0.0.1", "10.0.0.2", "10.0.0.3"}) {
       testing::MachineOptions options;
       options.host = host;
+      options.auto_migrate = false;
       options.data_dir = directory / host;
       options.listen = options.host + ":7000";
       options.cluster = {"10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000"};
@@ -26,8 +27,8 @@ struct BeforeLastStep {
     }
     scheduler.run_for(10s);
     std::partition(all.begin(), all.end(), [](const auto& machine) { return machine->member().is_leader(); });
-    REQUIRE_OK(call(*all[0], fill.name(), fill.arguments(0, 1)));
     while (all[0]->status().steps.size() > 1) begin_step(*all[0], all[0]->status().steps.front());
+    REQUIRE_OK(call(*all[0], fill.name(), fill.arguments(0, 1)));
   }
   Result<Bytes> call(Machine& at, std::string_view name, std::span<const std::string_view> args) {
     std::optional<Result<Bytes>> result;

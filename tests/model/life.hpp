@@ -8,12 +8,21 @@
 
 namespace flotilla::model_test {
 
+/// Most tests look at what holds before a step, so they begin the steps themselves.
+enum class Steps { manual, as_in_options };
+
+inline Options with_steps(Options options, Steps steps) {
+  if (steps == Steps::manual) options.auto_migrate = false;
+  return options;
+}
+
 /// It has migrated its first program.
 class Life : public testing::Cluster {
  public:
   explicit Life(const Commands& first, std::size_t members = 1, const Options& options = {},
-                const std::shared_ptr<std::string>& log = std::make_shared<std::string>())
-      : Cluster(first, {members, 1, options, [log](LogLevel, std::string_view line) { log->append(line) += '\n'; }}),
+                Steps steps = Steps::manual, const std::shared_ptr<std::string>& log = std::make_shared<std::string>())
+      : Cluster(first, {members, 1, with_steps(options, steps),
+                        [log](LogLevel, std::string_view line) { log->append(line) += '\n'; }}),
         log_(log) {
     run_for(std::chrono::seconds(1));
     REQUIRE_OK(migrate(0));

@@ -133,22 +133,59 @@ TEST_CASE("what a program has stored without a migration is protected too") {
   REQUIRE_OK(fields.open(storing(Longer{})));
 }
 
-TEST_CASE("a rename is announced in the log and in the plan, and is recorded once all members have it") {
-  Life db(storing(Role()), 3);
-  REQUIRE_OK(db.open(storing(Renamed())));
-  CHECK(db.has_logged("the enumerator banned of the rows of rows is renamed to blocked"));
+TEST_CASE("a new name of an enumerator needs an edit, and is recorded once all members have it") {
+  Life db(storing(Role::banned), 3);
+  REQUIRE_OK(db.call(0, store));
+  CHECK_SAYS(db.open(storing(Renamed())),
+             R"(If you have renamed banned to blocked, add `model::renamed<"banned", "blocked">`)");
+  CHECK_SAYS(db.open(storing(Renamed())), R"(Otherwise, add `model::replaced<"banned", "blocked">`)");
+  CHECK_SAYS(db.open(storing(Renamed(), model::replaced<"banned", "blocked">)), "and the row 1 has it");
+  const Commands renamed = storing(Renamed(), model::renamed<"banned", "blocked">);
+  REQUIRE_OK(db.open(renamed));
   CHECK(db.plan() == "");
-  db.upgrade(storing(Renamed()));
+  REQUIRE_OK(db.open(storing(Role())));
+  db.upgrade(renamed);
   CHECK(db.status(0).steps.at(0).note == "the enumerator banned of the rows of rows is renamed to blocked");
   REQUIRE_OK(db.migrate(0));
-  CHECK(db.txn().tables() == std::vector<std::string>{"rows"});
+  db.upgrade(storing(Renamed()));
+  constexpr auto rows = model::table<int, Renamed>("rows");
+  CHECK(rows(db.txn()).at(1) == Renamed::blocked);
+  CHECK_SAYS(db.open(storing(Role())), "If a newer program has migrated, start that one");
+}
 
+TEST_CASE("an enumerator that no row has can be replaced, and then no program takes the new one for the old") {
+  Life db(storing(Role::admin));
+  REQUIRE_OK(db.call(0, store));
+  REQUIRE_OK(db.open(storing(Renamed::blocked, model::replaced<"banned", "blocked">)));
+  REQUIRE_OK(db.call(0, store));
+  REQUIRE_OK(db.open(storing(Renamed::blocked, model::replaced<"banned", "blocked">)));
+  CHECK_SAYS(db.open(storing(Role())), "blocked of the rows of rows is gone, and banned has its number");
+}
+
+TEST_CASE("a new name needs an edit within a field too, and for a field that no migration has recorded") {
   struct Fee {
     long fee;
   };
-  Life fields(storing(Deposit()));
-  REQUIRE_OK(fields.open(storing(Fee())));
-  CHECK(fields.status(0).steps.at(0).note == "the field cents in the rows of rows is renamed to fee");
+  Life nested(storing(std::vector{Deposit{5}}));
+  REQUIRE_OK(nested.call(0, store));
+  CHECK_SAYS(nested.open(storing(std::vector<Fee>())), R"(add `model::renamed<"cents", "fee">`)");
+  REQUIRE_OK(nested.open(storing(std::vector<Fee>(), model::renamed<"cents", "sum">, model::renamed<"sum", "fee">)));
+  constexpr auto rows = model::table<int, std::vector<Fee>>("rows");
+  CHECK(rows(nested.txn()).at(1).at(0).fee == 5);
+
+  struct Subscribed {
+    long cents;
+    std::optional<bool> wants_news;
+  };
+  struct Privileged {
+    long cents;
+    std::optional<bool> is_admin;
+  };
+  Life db(storing(Deposit()));
+  REQUIRE_OK(db.open(storing(Subscribed{1, true})));
+  REQUIRE_OK(db.call(0, store));
+  CHECK_SAYS(db.open(storing(Privileged())), "wants_news in the rows of rows is gone, and is_admin has its position");
+  REQUIRE_OK(db.open(storing(Privileged(), model::renamed<"wants_news", "is_admin">)));
 }
 
 TEST_CASE("accept_changed_schema lets a migration record other meanings") {
@@ -167,12 +204,13 @@ TEST_CASE("a registered sequence keeps its name until it is dropped") {
   REQUIRE_OK(db.open(storing(Role()).add(renamed, model::dropped(ids))));
   REQUIRE_OK(db.migrate(0));
   REQUIRE_OK(db.open(storing(Role()).add(renamed)));
-  CHECK_SAYS(Commands().add(ids).check(), "only a program with a model::table()");
+  Life without_tables(Commands().add(ids));
+  CHECK_SAYS(without_tables.open(Commands().add(renamed)), "it has the sequence ids");
 }
 
 TEST_CASE("append() replaces no row, and gives out no key twice") {
   static constexpr auto rows = model::table<std::int8_t, int>("rows");
-  Workbench bench(rows);
+  Workbench bench(rows, model::Sequence("renamed"));
   REQUIRE_OK(bench.run([](WriteTxn& txn) {
     CHECK(rows(txn).append(0) == 1);
     rows(txn).put(5, 0);
@@ -220,6 +258,11 @@ TEST_CASE("a program that would misread or strand a waiting timer is refused") {
   REQUIRE_OK(db.call(0, plan));
   CHECK_SAYS(db.open(paying<FromTo>()), "the field 1.to in the arguments of the command 'pay' has moved");
   CHECK_SAYS(db.open(paying<WithFee>()), "but a timer waits with the old ones");
+  struct ToPayer {
+    int to, payer;
+  };
+  CHECK_SAYS(db.open(paying<ToPayer>()), R"(register `model::renamed<"from", "payer">`)");
+  REQUIRE_OK(db.open(paying<ToPayer>().add(model::renamed<"from", "payer">)));
   REQUIRE_OK(db.open(paying<WithNote>().add(Command<void(FromTo)>("pay_2"), [](WriteTxn&, FromTo) {})));
   db.run_for(60s);
   CHECK(db.get(0, "paid", "to").value() == "7");

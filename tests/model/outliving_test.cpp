@@ -117,9 +117,9 @@ TEST_CASE("a write that the stored layout would round is refused, and its reques
   static constexpr auto items = model::table<int, Item<Price>>("items", model::layout("in_mills", in_mills, in_cents));
   Life db(Commands().add(model::table<int, Item<PriceV1>>("items")), 3);
   db.upgrade(Commands().add(items).add(set_price, [](WriteTxn& txn, long mills) {
-    items(txn).put(1, {{{1, {Price{mills}}}}});
+    items(txn).put(1, {{{1, {Price{mills, 3}}}}});
   }));
-  REQUIRE_OK(db.call(0, set_price, 50));  // only the new field differs
+  REQUIRE_OK(db.call(0, set_price, 50));
   CHECK_SAYS(call_as(db, 0, set_price(49), "once"), "a layout that would change the field prices.mills");
   REQUIRE_OK(db.migrate(0));
   REQUIRE_OK(call_as(db, 1, set_price(49), "once"));
@@ -160,29 +160,13 @@ TEST_CASE("parameters with names cannot change places while a timer waits") {
         .add(pay, [](WriteTxn&, const std::string&, const std::string&) {})
         .add(fill, [pay](WriteTxn& txn) { txn.schedule_after(1h, pay("tenant", "landlord")); });
   };
-  Life db(program(Pay{"pay"}));
+  Life db(program({"pay", "from", "to"}));
   REQUIRE_OK(db.call(0, fill));
-  constexpr Pay named{"pay", "from", "to"};
-  REQUIRE_OK(db.open(program(named)));
   CHECK_SAYS(db.open(program({"pay", "to", "from"})),
              "the parts of the arguments of the command 'pay' have moved, but a timer waits");
-  REQUIRE_OK(db.open(program({"pay", "payer", "to"})));
-  CHECK(db.has_logged("is renamed to payer"));
+  CHECK_SAYS(db.open(program({"pay", "payer", "to"})), R"(register `model::renamed<"from", "payer">`)");
+  REQUIRE_OK(db.open(program({"pay", "payer", "to"}).add(model::renamed<"from", "payer">)));
   CHECK_THROWS_AS(Pay("pay", "to", "to"), std::invalid_argument);
-}
-
-TEST_CASE("a sequence that is not registered is reported if it begins beside another") {
-  const auto program = [](const model::Sequence& numbers) {
-    return job(accounts<int>("old")).add(use, [numbers](WriteTxn& txn, long) { numbers.next(txn); });
-  };
-  Life db(program(model::Sequence("numbers")));
-  REQUIRE_OK(db.call(0, use, 0));
-  REQUIRE_OK(db.open(program(model::Sequence("known")).add(model::Sequence("known"))));
-  REQUIRE_OK(db.call(0, use, 0));
-  CHECK(!db.has_logged("begins now"));
-  REQUIRE_OK(db.open(program(model::Sequence("invoices")).add(model::Sequence("known"))));
-  REQUIRE_OK(db.call(0, use, 0));
-  CHECK(db.has_logged("the sequence invoices begins now, and the database also has numbers."));
 }
 
 }  // namespace

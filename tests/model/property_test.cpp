@@ -59,7 +59,8 @@ class Trial {
       : random_(seed),
         cluster_(program(), {.members = 1,
                              .seed = seed,
-                             .options = {.write_buffer_bytes = flotilla::test::random_buffer_bytes(seed)}}) {}
+                             .options = {.write_buffer_bytes = flotilla::test::random_buffer_bytes(seed),
+                                         .auto_migrate = false}}) {}
 
   void run() {
     for (int round = 0; round < 600; ++round) {
@@ -91,8 +92,6 @@ class Trial {
     const auto has_serial = [&](const auto& other) { return other.first != at && other.second.serial == item.serial; };
     const ReadTxn before = cluster_.read(0).value();
     if (below(2) == 0) item.serial = below(60);
-    // Before the index is ready, a duplicate would make its step fail.
-    if (!items(before).ready(by_serial) && std::ranges::any_of(model_, has_serial)) item.serial.reset();
     const bool fails = below(10) == 0;
     const auto steps = cluster_.status(0).steps;
     writes_during_steps_ += !steps.empty() && steps.front().state == Status::Step::State::running;
@@ -102,6 +101,9 @@ class Trial {
     const bool stores =
         action == Action::put || (action == Action::insert && !exists) || (action == Action::update && exists);
     if (action == Action::update && !exists) return void(model::error_as<model::Missing>(got.error()).value());
+    if (stores && item.serial && (!exists || row->second.serial != item.serial) && !items(before).ready(by_serial) &&
+        problem_of(got).find("is not enforced yet") != std::string::npos)
+      return;
     if (stores && item.serial && std::ranges::any_of(model_, has_serial))
       return void(model::error_as<model::Duplicate>(got.error()).value());
     REQUIRE(problem_of(got) == (fails ? "as planned" : ""));

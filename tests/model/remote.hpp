@@ -24,7 +24,8 @@ inline void patient(Options& options) {
   options.command_timeout = patience;
 }
 
-inline constexpr model::Query<std::optional<std::string>(std::string, std::string)> value_of{"value_of"};
+inline constexpr model::Query<std::optional<std::string>(std::string, std::string)> value_of{"value_of", "table",
+                                                                                             "key"};
 inline constexpr model::Query<std::string()> who_asks{"who_asks"};
 /// Stores the caller under the key, and returns it.
 inline constexpr Command<std::string(std::string)> sign{"sign"};

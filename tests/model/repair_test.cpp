@@ -147,9 +147,9 @@ TEST_CASE("an index that the new program cannot maintain neither divides the mem
     for (const int member : {0, 1, 2}) {
       REQUIRE_OK(db.settle());
       db.close(member);
-      REQUIRE_OK(db.call((member + 1) % 3, set, 100, -1000));
+      REQUIRE_OK(db.call((member + 1) % 3, set, 100, member < 2 ? -1000 : -3));
       REQUIRE_OK(db.open(next, member));
-      REQUIRE_OK(db.call(2, set, 100, -1 - member));
+      CHECK(db.call(2, set, 100, -3 - member).has_value() == (member < 2));
     }
     CHECK_SAYS(db.migrate(0), "the rows 3 and 100 of items have the same key");
     REQUIRE_OK(db.call(0, set, 100, 100));

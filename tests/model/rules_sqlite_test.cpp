@@ -103,11 +103,11 @@ std::pair<std::string, Workbench::Work> random_write(std::mt19937& dice) {
             }};
   if (kind < 18)
     return {sql("INSERT OR IGNORE INTO locks VALUES ({1}, '{0}')"), [=](WriteTxn& txn) {
-              locks(txn).insert({id, name}, true);
+              static_cast<void>(locks(txn).insert({id, name}, true));
             }};
   if (kind < 20)
     return {sql("INSERT OR IGNORE INTO rooms VALUES ('{0}', {1})"), [=](WriteTxn& txn) {
-              rooms(txn).insert({name, id}, true);
+              static_cast<void>(rooms(txn).insert({name, id}, true));
             }};
   if (kind < 24)
     return {put("notes", "{2}", "owner, title", "{1}, '{0}'"), [=](WriteTxn& txn) {

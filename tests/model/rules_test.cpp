@@ -193,12 +193,12 @@ TEST_CASE("a cascade that is interrupted fails its command, even if that goes on
 
 TEST_CASE("rules are added to a filled table and dropped again") {
   Library db(library(books_with()), 3);
-  db.upgrade(library(books));
   REQUIRE_OK(db.call(0, put, 150, {9, 0}));
+  db.upgrade(library(books));
   CHECK_THROWS_WITH(books(db.txn()).total(worth, 1), doctest::Contains("has not built it"));
   CHECK_SAYS(db.migrate(0), "the row 150 of books needs the row 9 of shelves");
-  REQUIRE_OK(db.call(0, put, 150, {2, 0}));
-  CHECK_SAYS(db.migrate(0), "the row 150 of books does not pass the check is_priced");
+  CHECK(db.status(0).steps.back().failure.find("the row 150 of books does not pass the check is_priced") !=
+        std::string::npos);
   REQUIRE_OK(db.call(0, put, 150, {2, 7}));
   REQUIRE_OK(db.migrate(0));
   CHECK(books(db.txn()).total(worth, 2).sum == 56);

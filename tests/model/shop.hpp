@@ -4,6 +4,7 @@
 #include <string>
 
 #include "model/support.hpp"
+#include "support/plain_table.hpp"
 
 namespace flotilla::model_test::shop {
 
@@ -22,11 +23,11 @@ inline constexpr auto with_tier =
 inline constexpr auto by_email = model::unique("by_email", [](const auto& user) { return user.email; });
 inline constexpr auto by_tier = model::index("by_tier", &User::tier);
 
-inline constexpr TableOf<int, UserV1> users_0{"users"};
+inline constexpr test::PlainTable<int, UserV1> users_0{"users"};
 inline constexpr auto users_1 = model::table<int, UserV1>("users", by_email);
 inline constexpr auto users_2 = model::table<int, User>("users", with_tier, by_email, by_tier);
 
-inline constexpr Command<void(int, int)> fill{"fill"};  ///< from the first id, so many
+inline constexpr Command<void(int, int)> fill{"fill", "first", "count"};  ///< from the first id, so many
 inline constexpr Command<void(int, std::string, long)> save{"save"};
 inline constexpr Command<bool(int)> erase{"erase"};
 inline constexpr Command<int(int)> promote{"promote"};  ///< returns its version
@@ -38,6 +39,7 @@ Commands program() {
     Row row;
     row.email = email;
     row.cents = cents;
+    if constexpr (requires { row.tier; }) row.tier = cents >= 100 ? 2 : 1;
     Users(txn).put(id, row);
   };
   Commands commands;
@@ -74,6 +76,15 @@ inline Result<void> restart(testing::Cluster& cluster, std::size_t member, const
 inline void upgrade_all(testing::Cluster& cluster, const Commands& commands) {
   for (std::size_t member = 0; member < cluster.size(); ++member) REQUIRE_OK(restart(cluster, member, commands));
 }
+
+/// Its rows are older than the tables of its program, and no step has begun.
+struct Unmigrated : testing::Cluster {
+  Unmigrated(const Commands& later, int rows, std::uint64_t seed = 1)
+      : Cluster(program_0(), {.seed = seed, .options = {.auto_migrate = false}}) {
+    REQUIRE_OK(call(0, fill, 0, rows));
+    upgrade_all(*this, later);
+  }
+};
 
 /// Begins the next step, and lets time pass until it has visited a few rows.
 inline void begin_slowly(testing::Cluster& cluster, std::size_t member = 0) {

@@ -17,9 +17,12 @@ using namespace std::chrono_literals;
 using State = Status::Step::State;
 
 struct Alone : testing::Cluster {
-  explicit Alone(int rows, const Commands& first = program_0())
-      : Cluster(first, {.members = 1, .log_sink = [](LogLevel, std::string_view line) { *log() += line; }}) {
+  explicit Alone(int rows, const std::optional<Commands>& later = {})
+      : Cluster(program_0(), {.members = 1,
+                              .options = {.auto_migrate = false},
+                              .log_sink = [](LogLevel, std::string_view line) { *log() += line; }}) {
     REQUIRE_OK(call(0, fill, 0, rows));
+    if (later) REQUIRE_OK(restart(*this, 0, *later));
     log()->clear();
   }
   static std::string* log() {
@@ -31,6 +34,7 @@ struct Alone : testing::Cluster {
 
 TEST_CASE("a database keeps all its bytes until it migrates") {
   Alone old_one(20), new_one(20, program_2());
+  for (Alone* one : {&old_one, &new_one}) REQUIRE_OK(one->call(0, save, 4, "4", 500));
   const auto pairs_of = [](const ReadTxn& txn) {
     std::vector<std::pair<Bytes, Bytes>> pairs;
     for (const auto [key, value] : txn.table("users").all()) pairs.emplace_back(key, value);
@@ -54,10 +58,10 @@ TEST_CASE("an index cannot be read before it is ready, and has the writes from b
   db.begin_step(0);
   REQUIRE(db.run_until([&] { return db.status(0).steps.size() == 1; }));
   begin_slowly(db);
-  for (int id = 0; db.status(0).steps.at(0).rows_done < 280; id = (id + 37) % 320) {
-    REQUIRE_OK(db.call(0, save, id, "new" + std::to_string(db.random()), 1));
+  for (int id = 0; db.status(0).steps.at(0).rows_done < 200; id = (id + 37) % 320) {
+    CHECK_SAYS(db.call(0, save, id, "new", 1), "not enforced yet");
+    if (db.txn().table("users").contains(encode_key(id))) REQUIRE_OK(db.call(0, save, id, std::to_string(id), 1));
     REQUIRE_OK(db.call(0, erase, (id + 1) % 320));
-    REQUIRE_OK(db.call(0, save, (id + 1) % 320, "again" + std::to_string(id), 1));
     const ReadTxn txn = db.txn();
     if (id % 10 == 0) REQUIRE_OK(model::verify(txn, program_1()));
     CHECK_THROWS_WITH(users_1(txn).by(by_email), doctest::Contains(R"(not_ready ["users","by_email"])"));
@@ -108,7 +112,6 @@ TEST_CASE("a duplicate fails the step of a unique index, names both rows, and lo
   CHECK(std::tie(duplicate.key, duplicate.other) == std::tuple("77", "3"));
   CHECK(db.status(0).steps.at(0).state == State::failed);
   CHECK(db.status(0).steps.at(0).failure == failed.error().message());
-  CHECK(db.txn().tables() == std::vector<std::string>{"users"});
   CHECK(db.txn().table("users").size() == 100);
   REQUIRE_OK(db.call(0, save, 77, "77", 0));
   REQUIRE_OK(db.migrate(0));
@@ -245,8 +248,7 @@ TEST_CASE("a table is adopted only if all its rows are of the declared types") {
     REQUIRE_OK(restart(db, 0, program_0().add(table)));
     return db.migrate(0);
   };
-  CHECK_SAYS(adopt(model::table<long, UserV1>("users")),
-             R"(the row "\x80\x00\x00\x00" of users has a key of another type)");
+  CHECK_SAYS(adopt(model::table<long, UserV1>("users")), "the row bytes:80000000 of users has a key of another type");
   CHECK_SAYS(adopt(model::table<int, User>("users")), "the row 0 of users is not of the declared type");
   CHECK_SAYS(adopt(model::table<int, UserV1>("users", model::layout("later"))),
              "the row 0 of users is stored in a layout");
@@ -276,15 +278,16 @@ constexpr auto cent_prices =
     model::table<int, long>("prices", model::index("by_mills", [](long cents) { return cents * 10; }));
 constexpr auto mill_prices = model::table<int, long>("prices", in_mills, by_mills);
 
-TEST_CASE("before its layout has begun, an index has the keys of what is left of a row") {
+TEST_CASE("before a lossy layout has begun, a row that it would change is refused") {
   static constexpr Command<long(long)> price{"price"};
-  testing::Cluster db(Commands().add(cent_prices), {.members = 1});
+  testing::Cluster db(Commands().add(cent_prices), {.members = 1, .options = {.auto_migrate = false}});
   REQUIRE_OK(db.migrate(0));
   REQUIRE_OK(restart(db, 0, Commands().add(mill_prices).add(price, [](WriteTxn& txn, long mills) {
     mill_prices(txn).put(1, 0);
     return mill_prices(txn).update(1, [&](long& row) { row = mills; });
   })));
-  CHECK(db.call(0, price, 1234) == 1230);
+  CHECK_SAYS(db.call(0, price, 1234), "would change its value");
+  CHECK(db.call(0, price, 1230) == 1230);
   REQUIRE_OK(db.settle());
   REQUIRE_OK(db.migrate(0));
   CHECK(db.call(0, price, 1234) == 1234);

@@ -162,8 +162,9 @@ TEST_CASE("a file that gives a stored part other fields is refused, although no 
     Life life(tables(unique_in("email")), members);
     REQUIRE_OK(put(life, "users", 1, R"({"name": "ann", "email": "ann"})"));
     CHECK_SAYS(life.open(tables(unique_in("name"))), "the part one of users has other fields");
-    REQUIRE_OK(
-        life.open(tables(users(R"("name": "text", "mail": "text")", R"("parts": {"one": {"unique": ["mail"]}})"))));
+    REQUIRE_OK(life.open(
+        tables(users(R"("name": "text", "mail": "text")",
+                     R"("edits": [{"renamed": "email", "to": "mail"}], "parts": {"one": {"unique": ["mail"]}})"))));
   }
 }
 
@@ -209,6 +210,47 @@ TEST_CASE("a refused start prints the edits for the file, and they work") {
   REQUIRE_OK(life.migrate(0));
   CHECK(rows_of(life, "users") == R"(1{"size":3,"name":"ann","is_new":true})");
   CHECK_SAYS(life.open(tables(users(row))), R"({"finished": "added_is_new"})");
+}
+
+TEST_CASE("each way that the refusal of a new name or a wider type offers leads to the right rows") {
+  struct Case {
+    std::string row;
+    std::string way;  ///< the words before the edits
+    std::string shown;
+  };
+  const std::string admin = R"-("news": "bool", "state": "enum(on, off)", "size": "f32")-";
+  for (const Case& one :
+       std::vector<Case>{{R"-("admin": "bool", "state": "enum(on, off)", "size": "f32")-", "renamed",
+                          R"(1{"admin":true,"state":0,"size":0.5})"},
+                         {R"-("admin": "bool", "state": "enum(on, off)", "size": "f32")-", "Otherwise",
+                          R"(1{"admin":false,"state":0,"size":0.5})"},
+                         {R"-("news": "bool", "state": "enum(up, off)", "size": "f32")-", "renamed",
+                          R"(1{"news":true,"state":0,"size":0.5})"},
+                         {R"-("news": "bool", "state": "enum(on, new)", "size": "f32")-", "Otherwise",
+                          R"(1{"news":true,"state":0,"size":0.5})"},
+                         {R"-("news": "optional(bool)", "state": "enum(on, off)", "size": "optional(f64)")-", "Add",
+                          R"(1{"news":true,"state":0,"size":0.5})"}}) {
+    Life life(tables(users(admin)), 1, {}, Steps::as_in_options);
+    REQUIRE_OK(put(life, "users", 1, R"({"news": true, "state": "on", "size": 0.5})"));
+    const std::string refusal = problem_of(life.open(tables(users(one.row))));
+    CAPTURE(refusal);
+    REQUIRE(refusal.find(one.way) != std::string::npos);
+    const std::size_t begin = refusal.find('`', refusal.find(one.way)) + 1;
+    std::string edits = refusal.substr(begin, refusal.find('`', begin) - begin);
+    if (const std::size_t at = edits.find("VALUE"); at != std::string::npos) edits.replace(at, 5, "false");
+    life.upgrade(tables(users(one.row, R"("edits": [)" + edits + "]")));
+    CHECK(life.plan().empty() == (edits.find("removed") == std::string::npos));
+    REQUIRE_OK(life.migrate(0));
+    CHECK(rows_of(life, "users") == one.shown);
+  }
+}
+
+TEST_CASE("a file that needs more names than a database has is refused") {
+  std::string text;
+  for (std::size_t at = 0; at <= tables_max / 2; ++at)
+    text += (at == 0 ? "{\"t" : ",\"t") + std::to_string(at) +
+            R"(": {"key": "i8", "row": {"a": "i8"}, "parts": {"b": {"index": ["a"]}}})";
+  CHECK_SAYS(model::table_file(text + "}"), "but a database has at most");
 }
 
 TEST_CASE("a refused start gives its advice in the words of the file") {

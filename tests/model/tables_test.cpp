@@ -4,6 +4,7 @@
 #include <set>
 
 #include "model/support.hpp"
+#include "support/plain_table.hpp"
 
 namespace flotilla::model_test::tables {
 namespace {
@@ -27,7 +28,7 @@ constexpr auto by_parity = model::index(
     "by_parity", [](int id, const User& user) { return std::tuple(id % 2, std::string_view(user.email)); });
 constexpr auto users = model::table<int, User>("users", by_email, by_city, by_phone, by_tag, by_parity);
 constexpr auto names = model::table<std::string, int>("names");
-constexpr TableOf<std::tuple<int, std::string>, long> plain{"plain"};
+constexpr auto plain = model::table<std::tuple<int, std::string>, long>("plain");
 
 struct Town : Workbench {
   Town() : Workbench(users, names) {
@@ -82,7 +83,7 @@ TEST_CASE("a missing row is named by its table and its key") {
   CHECK_SAYS(town.run([](WriteTxn& txn) { users(txn).update(9, [](User&) {}); }), "users has no row 9");
   CHECK_SAYS(town.run([](WriteTxn& txn) { *users(txn).by(by_city, "Lima").first(); }),
              "selection from users has no row");
-  const auto odd = town.run([](WriteTxn& txn) { plain(txn).at({-7, "\xc3\xa9\"\n\xff"}); });
+  const auto odd = Workbench(plain).run([](WriteTxn& txn) { plain(txn).at({-7, "\xc3\xa9\"\n\xff"}); });
   CHECK(model::error_as<model::Missing>(odd.error()).value().key == "(-7, \"\xc3\xa9\\\"\\x0a\\xff\")");
 }
 
@@ -105,7 +106,7 @@ TEST_CASE("a write that a unique index refuses changes nothing, even if the comm
 
 TEST_CASE("no write can bypass the declaration of a table") {
   Town town;
-  static constexpr TableOf<int, User> untracked{"users"};
+  static constexpr test::PlainTable<int, User> untracked{"users"};
   static constexpr auto without_index = model::table<int, User>("users", by_email);
   static constexpr auto forgotten = model::table<int, User>("forgotten");
   static constexpr auto other_key = model::table<long, int>("names");
@@ -113,12 +114,12 @@ TEST_CASE("no write can bypass the declaration of a table") {
   CHECK_SAYS(town.run([](WriteTxn& txn) { untracked(txn).put(7, {}); }), guarded);
   CHECK_SAYS(town.run([](WriteTxn& txn) { untracked(txn).remove(1); }), guarded);
   CHECK_SAYS(town.run([](WriteTxn& txn) { txn.table("users").clear(); }), guarded);
-  CHECK_SAYS(town.run([](WriteTxn& txn) { txn.table("users.by_tag").insert("k", "v"); }), guarded);
+  CHECK_SAYS(town.run([](WriteTxn& txn) { CHECK_FALSE(txn.table("users.by_tag").insert("k", "v")); }), guarded);
   CHECK_SAYS(town.run([](WriteTxn& txn) { txn.table("names").put("k", "v"); }), guarded);
   CHECK_SAYS(town.run([](WriteTxn& txn) { without_index(txn).remove(1); }), "has the index by_city");
   CHECK_SAYS(town.run([](WriteTxn& txn) { other_key(txn).put(1, 1); }), "the keys of names");
   CHECK_SAYS(town.run([](WriteTxn& txn) { forgotten(txn).put(1, {}); }), "forgotten is not registered");
-  REQUIRE_OK(town.run([](WriteTxn& txn) { CHECK(untracked(txn).at(1).age == 101); }));
+  REQUIRE_OK(town.run([](WriteTxn& txn) { CHECK(untracked(txn).get(1).value().age == 101); }));
   REQUIRE_OK(town.verify());
 }
 
@@ -139,16 +140,6 @@ TEST_CASE("verify finds a key of an index that no row has") {
   const auto fewer = model::table<int, User>("users", by_email, by_city, by_phone, fewer_tags, by_parity);
   CHECK_SAYS(model::verify(txn, Commands().add(fewer, names)),
              "users.by_tag has a key that this program does not compute");
-}
-
-TEST_CASE("a generic lambda may read its row by value, as released programs do") {
-  Town town;
-  REQUIRE_OK(town.run([](WriteTxn& txn) {
-    std::string seen;
-    // NOLINTNEXTLINE(performance-unnecessary-value-param): the copy is what this tests.
-    const User after = users(txn).update(1, [&](auto user) { seen = user.email; });
-    CHECK(seen == after.email);
-  }));
 }
 
 TEST_CASE("update keeps the indexes right if its function writes the same row") {
@@ -190,8 +181,8 @@ TEST_CASE("the empty text is a key, and comes first") {
   CHECK_SAYS(town.run([](WriteTxn& write) { names(write).put(std::string(1, '\0'), 2); }), "cannot be a key");
 }
 
-TEST_CASE("a TableOf has the same selections") {
-  Workbench bench;
+TEST_CASE("a bound after prefix() repeats the prefix") {
+  Workbench bench(plain);
   REQUIRE_OK(bench.run([](WriteTxn& txn) {
     for (const char* text : {"a", "ab", "b"}) plain(txn).put({0x7fffffff, text}, 1);
     CHECK(plain(txn).update({0x7fffffff, "ab"}, [](long& number) { number += 4; }) == 5);
@@ -203,13 +194,64 @@ TEST_CASE("a TableOf has the same selections") {
   CHECK(std::get<1>(rows.last().value().first) == "b");
   CHECK(rows.through(0x7fffffff, "a").count() == 1);
   CHECK(rows.starting_with(0x7fffffff, "a").count() == 2);
-  CHECK(rows.above(0x7fffffff).empty());
+  CHECK(rows.above(0x7fffffff, "a").count() == 2);
+  CHECK_THROWS_WITH(static_cast<void>(rows.above(7, "a")), doctest::Contains("outside its selection"));
+  CHECK_THROWS_AS(static_cast<void>(plain(txn).prefix(0x80000000L)), std::out_of_range);
   CHECK(rows.page(5, rows.page(1).next).rows.at(0).second == 5);
+}
+
+TEST_CASE("a cursor serves only the selection that gave it") {
+  Workbench bench(plain);
+  REQUIRE_OK(bench.run([](WriteTxn& txn) {
+    for (const int folder : {1, 2}) {
+      for (const char* text : {"a", "b", "c"}) plain(txn).put({folder, text}, 1);
+    }
+  }));
+  const ReadTxn txn = bench.read();
+  const std::array<decltype(plain(txn).all()), 3> selections{plain(txn).prefix(1), plain(txn).prefix(2),
+                                                             plain(txn).all()};
+  for (const auto& giver : selections) {
+    for (const auto& taker : selections) {
+      const auto second_page = [&] { return taker.page(1, giver.page(1).next).rows.at(0).first; };
+      if (&giver == &taker) CHECK(std::get<1>(second_page()) == "b");
+      if (&giver != &taker) CHECK_THROWS_WITH(second_page(), doctest::Contains("another selection"));
+    }
+  }
+  CHECK_THROWS_AS(plain(txn).all().below(2).page(1, plain(txn).all().from(2).page(1).next), model::Rejected);
+}
+
+TEST_CASE("an integer that does not fit its parameter, key or row is refused") {
+  static constexpr auto small = model::table<std::int16_t, std::uint8_t>("small");
+  static constexpr Command<void(std::int16_t, std::optional<std::uint8_t>)> set{"set"};
+  Workbench bench(Commands().add(small).add(
+      set, [](WriteTxn& txn, std::int16_t key, std::optional<std::uint8_t> row) { small(txn).put(key, row.value()); }));
+  const long large = 65'537;
+  REQUIRE_OK(bench.scratch().call(set, large - 65'536, 255));
+  CHECK_SAYS(bench.scratch().call(set, large, 7), "argument 1");
+  CHECK_SAYS(bench.scratch().call(set, 1, std::optional(-1)), "argument 2");
+  CHECK_SAYS(bench.run([&](WriteTxn& txn) { small(txn).put(large, 7); }), "65537 does not fit");
+  CHECK_SAYS(bench.run([&](WriteTxn& txn) { small(txn).put(1, large); }), "65537 does not fit");
+  CHECK_SAYS(bench.run([&](WriteTxn& txn) { small(txn).remove(large); }), "65537 does not fit");
+  CHECK_SAYS(bench.run([&](WriteTxn& txn) { txn.schedule(txn.time(), set(large, 7)); }), "65537 does not fit");
+  const ReadTxn txn = bench.read();
+  CHECK(small(txn).at(1) == 255);
+  CHECK_THROWS_AS(small(txn).get(large), std::out_of_range);
+}
+
+TEST_CASE("a loop over a temporary Result has its value") {
+  const auto make = []() -> Result<std::vector<std::string>> {
+    return std::vector<std::string>(3, std::string(50, 'x'));
+  };
+  static_assert(!std::is_reference_v<decltype(make().value())> && !std::is_reference_v<decltype(*make())>);
+  std::string all;
+  for (const std::string& one : make().value()) all += one;
+  CHECK(all == std::string(150, 'x'));
 }
 
 TEST_CASE("a sequence gives no number twice") {
   static constexpr model::Sequence ids{"ids"};
-  Workbench bench;
+  CHECK_SAYS(Workbench().run([](WriteTxn& txn) { ids.next(txn); }), "the sequence ids is not registered");
+  Workbench bench(ids);
   REQUIRE_OK(bench.run([](WriteTxn& txn) {
     CHECK(std::array{ids.next(txn), ids.next(txn)} == std::array<std::int64_t, 2>{1, 2});
   }));
@@ -281,7 +323,7 @@ TEST_CASE("declarations that contradict each other are refused") {
              "no registered table");
   const Commands twice = Commands().add(users).add(Commands().add(users, names));
   REQUIRE_OK(twice.check());
-  CHECK((twice.replaced().empty() && twice.describe().empty() && twice.size() == 0));
+  CHECK((twice.describe().empty() && twice.size() == 0));
 }
 
 }  // namespace

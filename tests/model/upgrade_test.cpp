@@ -8,19 +8,19 @@ using namespace shop;
 using namespace std::chrono_literals;
 
 TEST_CASE("no step begins until all voters declare the same tables, and until then a rollback is free") {
-  testing::Cluster cluster(program_0());
+  testing::Cluster cluster(program_0(), {.options = {.auto_migrate = false}});
   REQUIRE_OK(cluster.call(0, fill, 0, 50));
   for (const Commands& behind : {program_0(), program_1()}) {
     REQUIRE_OK(restart(cluster, 2, behind));
     for (const std::size_t member : {0, 1}) REQUIRE_OK(restart(cluster, member, program_2()));
     for (const std::size_t member : {0, 1}) CHECK(cluster.migrate(member).error() == Errc::unknown_command);
     CHECK_SAYS(cluster.migrate(0), "not all voters declare the same tables");
-    REQUIRE_OK(cluster.call(0, save, 1, "written by two programs", 500));
+    REQUIRE_OK(cluster.call(0, save, 1, "1", 500));
     REQUIRE_OK(cluster.settle());
   }
   REQUIRE_OK(restart(cluster, 2, program_2()));
   // After a kill, the old program replays what the new one has written.
-  REQUIRE_OK(cluster.call(1, save, 2, "replayed", 500));
+  REQUIRE_OK(cluster.call(1, save, 2, "2", 500));
   cluster.kill(1);
   REQUIRE_OK(restart(cluster, 1, program_0()));
   REQUIRE_OK(cluster.settle());
@@ -34,8 +34,7 @@ TEST_CASE("no step begins until all voters declare the same tables, and until th
 TEST_CASE("a member that is rolled back before it has applied a step stops there, and the others go on") {
   for (const bool gets_copy : {false, true}) {
     CAPTURE(gets_copy);
-    testing::Cluster cluster(program_1());
-    REQUIRE_OK(cluster.call(0, fill, 0, 50));
+    Unmigrated cluster(program_1(), 50);
     REQUIRE_OK(cluster.migrate(0));
     upgrade_all(cluster, program_2());
     cluster.close(2);
@@ -53,14 +52,15 @@ TEST_CASE("a member that is rolled back before it has applied a step stops there
 }
 
 TEST_CASE("a step goes on by itself through failovers, power losses and a lost disk") {
-  testing::Cluster cluster(program_1());
-  REQUIRE_OK(cluster.call(0, fill, 0, 1500));
+  Unmigrated cluster(program_1(), 1500);
   cluster.begin_step(0);
   REQUIRE(cluster.run_until([&] { return cluster.status(0).steps.size() == 1; }));
   bool is_calling = true;
   std::function<void()> client = [&] {
     const int id = static_cast<int>(cluster.random() % 1600);
-    cluster.command(cluster.random() % 3, save.name(), save.arguments(id, std::to_string(cluster.random()), 1), {});
+    cluster.command(cluster.random() % 3, save.name(), save.arguments(id, std::to_string(id), cluster.random() % 200),
+                    {});
+    if (id % 5 == 0) cluster.command(cluster.random() % 3, erase.name(), erase.arguments(id), {});
     if (is_calling) cluster.after(20ms, client);
   };
   client();
@@ -81,8 +81,7 @@ TEST_CASE("a step goes on by itself through failovers, power losses and a lost d
 }
 
 TEST_CASE("beginning a running step again does not double its pace") {
-  testing::Cluster cluster(program_1());
-  REQUIRE_OK(cluster.call(0, fill, 0, 3000));
+  Unmigrated cluster(program_1(), 3000);
   bool is_calling = true;
   std::function<void()> client = [&] {
     cluster.command(0, promote.name(), promote.arguments(1), {});
@@ -100,8 +99,7 @@ TEST_CASE("beginning a running step again does not double its pace") {
 TEST_CASE("a version that needs steps runs from their end on, whichever member leads") {
   for (std::uint64_t seed = 1; seed <= 6; ++seed) {
     CAPTURE(seed);
-    testing::Cluster cluster(program_2(), {.seed = seed});
-    REQUIRE_OK(cluster.call(0, fill, 0, 20));
+    Unmigrated cluster(program_2(), 20, seed);
     CHECK(cluster.call(0, promote, 1) == 1);
     const std::size_t leader = cluster.leader().value(), other = (leader + 1) % 3;
     REQUIRE_OK(cluster.migrate(seed % 2 == 0 ? other : leader));
@@ -116,8 +114,7 @@ TEST_CASE("a version that needs steps runs from their end on, whichever member l
 }
 
 TEST_CASE("the end of a step follows an entry that the leader has applied, and a version waits for all of it") {
-  testing::Cluster cluster(program_2());
-  REQUIRE_OK(cluster.call(0, fill, 0, 50));
+  Unmigrated cluster(program_2(), 50);
   for (std::size_t left = 3; left > 0; --left) {
     cluster.begin_step(0);
     REQUIRE(cluster.run_until([&] { return cluster.status(0).steps.size() == left; }));
@@ -136,7 +133,8 @@ TEST_CASE("the end of a step follows an entry that the leader has applied, and a
 TEST_CASE("a command whose only version needs a step is refused until then") {
   static constexpr Command<std::size_t()> count{"count"};
   const auto run = [](WriteTxn& txn) { return users_1(txn).by(by_email).count(); };
-  testing::Cluster cluster(program_1().add(count, 1, run, model::needs(users_1, by_email)));
+  testing::Cluster cluster(program_1().add(count, 1, run, model::needs(users_1, by_email)),
+                           {.options = {.auto_migrate = false}});
   CHECK(cluster.call(1, count).error() == Errc::unknown_command);
   CHECK_SAYS(cluster.call(1, count), "needs users.by_email");
   REQUIRE_OK(cluster.migrate(1));

@@ -65,7 +65,7 @@ class RawClient {
   explicit RawClient(const Address& address) : fd_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
     sockaddr_in to{};
     to.sin_family = AF_INET;
-    to.sin_port = htons(net::parse_address(address)->port);
+    to.sin_port = htons(net::parse_address(address).value().port);
     to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     REQUIRE(::connect(fd_, reinterpret_cast<const sockaddr*>(&to), sizeof to) == 0);
     const timeval timeout{.tv_sec = 20, .tv_usec = 0};

@@ -46,9 +46,9 @@ TEST_CASE("keys expire again after a sweep has failed") {
   Commands commands = redis::data_types().for_database();
   const CommandFn sweep = commands.all().at("redis_sweep").at(1).run;
   bool fails = true;
-  commands.add("redis_sweep", [&](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+  commands.replace(Commands().add("redis_sweep", [&](WriteTxn& txn, const Args& args) -> Result<Bytes> {
     return fails ? fail(Errc::too_many_tables, "on purpose") : sweep(txn, args);
-  });
+  }));
   Sweeping db(commands);
   db.set("a", "1");
   REQUIRE_FALSE(db.pass_time(2min));
@@ -85,7 +85,7 @@ TEST_CASE("a key that no longer expires at some time leaves no row for that time
 
 TEST_CASE("writers remove as much garbage as they make, even if the timer is late") {
   Commands commands = redis::data_types().for_database();
-  commands.add("redis_sweep", [](WriteTxn&, const Args&) -> Result<Bytes> { return Bytes(); });
+  commands.replace(Commands().add("redis_sweep", [](WriteTxn&, const Args&) -> Result<Bytes> { return Bytes(); }));
   Sweeping db(commands);
   for (int i = 0; i < 200; ++i) db.run({"SADD", "source", "member " + std::to_string(i)});
   for (int i = 0; i < 20; ++i) db.run({"SUNIONSTORE", "union", "source"});

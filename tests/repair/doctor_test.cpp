@@ -546,7 +546,7 @@ TEST_CASE("flotilla doctor returns the documented exit status and prints JSON an
 TEST_CASE("the program verifies a backup and restores it, and recovers no member that can start") {
   const Closed closed;
   const std::string path = closed.dir.path();
-  REQUIRE(DB::open(closed.options, test_commands())->backup(path + "/backup").get());
+  REQUIRE(DB::open(closed.options, test_commands()).value().backup(path + "/backup").get());
   const Ran verified = flotilla_program("verify " + path + "/backup");
   CHECK(verified.status == 0);
   CHECK(verified.output.find("table       t: 200 pairs") != std::string::npos);

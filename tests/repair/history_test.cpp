@@ -429,12 +429,12 @@ TEST_CASE("a replay fails and names the command if a command has a different eff
   const Past past;
   const Index last = past.hashes.rbegin()->first;
   Commands changed = test_commands();
-  changed.add("append", [last](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+  changed.replace(Commands().add("append", [last](WriteTxn& txn, const Args& args) -> Result<Bytes> {
     Bytes value(txn.table("t").get(args[0]).value_or(""));
     value.append(txn.index().value + 3 < last.value ? args[1] : "changed");
     txn.table("t").put(args[0], value);
     return value;
-  });
+  }));
   for (const auto& at : past.hashes) {
     const Index index = at.first;
     const std::uint64_t hash = at.second;
@@ -469,12 +469,13 @@ TEST_CASE("a changed command is found even if the log has no digest of its entry
     last = call(db, "append", {"key", "v"});
   }
   Commands changed = test_commands();
-  changed.add("append", [middle = last.value - 50](WriteTxn& txn, const Args& args) -> Result<Bytes> {
-    Bytes value(txn.table("t").get(args[0]).value_or(""));
-    value.append(txn.index().value == middle ? "changed" : args[1]);
-    txn.table("t").put(args[0], value);
-    return value;
-  });
+  changed.replace(
+      Commands().add("append", [middle = last.value - 50](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+        Bytes value(txn.table("t").get(args[0]).value_or(""));
+        value.append(txn.index().value == middle ? "changed" : args[1]);
+        txn.table("t").put(args[0], value);
+        return value;
+      }));
   for (std::uint64_t back = 45; back <= 55; ++back) {
     ReplayOptions options = replay_options(dir / "member", dir / std::to_string(back));
     options.last_index = Index{last.value - back};
@@ -552,7 +553,7 @@ TEST_CASE("an entry is explained by its command, result and writes") {
   REQUIRE(of_call.effect);
   CHECK(of_call.effect->run == CommandEffect::Run::repeated_call);
   CHECK(of_call.effect->result == Bytes("x"));
-  CHECK(explained(received_call).effect->run == CommandEffect::Run::repeated_call);
+  CHECK(explained(received_call).effect.value().run == CommandEffect::Run::repeated_call);
 
   const Explanation first = explained(Index{1});
   CHECK(first.kind == Explanation::Kind::configuration);

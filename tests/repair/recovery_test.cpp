@@ -580,7 +580,7 @@ TEST_CASE("a changed command is still refused after a salvage") {
   std::ofstream(dir / "copy" / "log" / log::segment_name(9)) << "the segments before this one are missing";
   REQUIRE(repair::recover(surroundings_of(files::posix_file_system()), examined({dir / "copy"}), 0));
   Commands changed = test_commands();
-  changed.add("put", [](WriteTxn&, const Args&) -> Result<Bytes> { return Bytes(); });
+  changed.replace(Commands().add("put", [](WriteTxn&, const Args&) -> Result<Bytes> { return Bytes(); }));
   const auto refused = DB::open(test_options(dir / "copy"), changed);
   REQUIRE_FALSE(refused);
   CHECK(refused.error() == Errc::diverged);

@@ -108,7 +108,7 @@ TEST_CASE("requests: a resent commit gets its first answer, although it would no
 }
 
 TEST_CASE("requests: before the migration, a client is told to try again, and its key stays unused") {
-  test::HttpServer server({}, 1U << 20, program());
+  test::HttpServer server({}, 1U << 20, program(), {}, {[](Options& options) { options.auto_migrate = false; }});
   const auto commit = [&] {
     return server.ask("POST", "/batch/commit", "{\"writes\":[" + new_booking + "]}", "Idempotency-Key: r/1\r\n");
   };
@@ -222,7 +222,7 @@ TEST_CASE("requests: a row that a migration has not reached yet is read in the n
                                                           before(txn).put(key, {7, 70});
                                                         return Bytes();
                                                       }),
-                           {.members = 1});
+                           {.members = 1, .options = {.auto_migrate = false}});
   REQUIRE_OK(cluster.migrate(0));
   REQUIRE_OK(cluster.command(0, "fill", {}));
   const Commands later = Commands().add(after);

@@ -169,7 +169,8 @@ TEST_CASE("transact: a row waits for the migration that gives its table a new fi
   };
   const auto check = [](const auto& later) {
     static constexpr auto plain = model::table<int, Booking>("stays");
-    Hotel hotel(Commands().add(plain).add(model::writable(plain)));
+    Hotel hotel(Commands().add(plain).add(model::writable(plain)), 1,
+                [](Options& options) { options.auto_migrate = false; });
     hotel.restart(Commands().add(later).add(model::writable(later)));
     REQUIRE_OK(hotel.put(later, 1, {1, 2}));
     const auto put = [&] {
@@ -358,7 +359,7 @@ TEST_CASE("transact: the commands that commit cannot be called, and are not list
     CHECK_SAYS(hotel.db().command_until_known(call.command, call.args), "cannot be called directly");
     CHECK(std::ranges::count(hotel.db().commands(), call.command, &CommandInfo::name) == 0);
   }
-  CHECK(program().replaced().empty());
+  CHECK(program().check());
   std::promise<Result<void>> inner;
   hotel.db().barrier([&](const Result<Index>&) { inner.set_value(hotel.run([](Transaction&) {})); });
   CHECK(inner.get_future().get().error() == Errc::would_deadlock);

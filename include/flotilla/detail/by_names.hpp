@@ -1,4 +1,4 @@
-// Copies a value between an old type and a new one that has more fields or wider integers. Applications must not use this.
+// Copies a value between an old type and a new one that has more fields, wider numbers or optional ones. Applications must not use this.
 #pragma once
 
 #include <cstddef>
@@ -47,7 +47,11 @@ constexpr bool has_moved_alternative(Alternatives<std::variant<Old...>>, Alterna
 /// Whether a New can hold every Old. The fields of structures are examined when they are copied, so that the error names them.
 template <class Old, class New>
 constexpr bool can_copy() {
-  if constexpr (std::is_same_v<Old, New> || IsConverted<Old> || IsConverted<New>) {
+  if constexpr (IsOptional<New> && !IsOptional<Old>) {
+    return can_copy<Old, typename New::value_type>();
+  } else if constexpr (std::is_same_v<Old, float> && std::is_same_v<New, double>) {
+    return true;
+  } else if constexpr (std::is_same_v<Old, New> || IsConverted<Old> || IsConverted<New>) {
     return std::is_same_v<Old, New>;
   } else if constexpr (std::is_integral_v<Old> && std::is_integral_v<New>) {
     return !std::is_same_v<Old, bool> && !narrows<Portable<Old>, Portable<New>>();
@@ -88,8 +92,8 @@ struct OldField {
   static constexpr bool is_kept = IsKept;
 };
 
-/// Copies an old value to a new one, or back. On the way back, new fields are left out, and integers wrap around as they would
-/// in the old program.
+/// Copies an old value to a new one, or back. On the way back, new fields are left out, an empty optional becomes the
+/// default of its type, and integers wrap around as they would in the old program.
 template <bool IsUp, class From, class To>
 void copy_by_names(const From& from, To& to);
 
@@ -121,6 +125,12 @@ template <bool IsUp, class From, class To>
 void copy_by_names(const From& from, To& to) {
   if constexpr (std::is_same_v<From, To>) {
     to = from;
+  } else if constexpr (IsOptional<From> && !IsOptional<To>) {
+    from ? copy_by_names<IsUp>(*from, to) : void(to = To());
+  } else if constexpr (IsOptional<To> && !IsOptional<From>) {
+    copy_by_names<IsUp>(from, to.emplace());
+  } else if constexpr (std::is_floating_point_v<To>) {
+    to = static_cast<To>(from);
   } else if constexpr (std::is_integral_v<To>) {
     to = static_cast<To>(static_cast<Portable<From>>(from));  // NOLINT(bugprone-signed-char-misuse): it is a number
   } else if constexpr (IsOptional<To>) {

@@ -150,6 +150,18 @@ struct OriginDeclaration {
   std::function<std::optional<Bytes>(std::string_view key)> old_key = {};
 };
 
+/// What model::renamed and model::replaced are.
+struct NameEdit {
+  std::string_view from;
+  std::string_view to;
+  bool keeps_values = true;
+
+  constexpr NameEdit flotilla_declaration() const { return *this; }
+  void add_to(Commands& commands) const;
+};
+/// Maps an old and a new name to NameEdit::keeps_values.
+using NameEdits = std::map<std::pair<std::string, std::string>, bool>;
+
 /// An index as a template describes it.
 struct TypedIndex {
   std::string_view name;
@@ -179,6 +191,7 @@ struct TableDeclaration {
                          Closure table);
   void add_index(const TypedIndex& index, std::initializer_list<FieldAt> fields);
   RuleDeclaration& add_rule(std::string_view rule, RuleKind kind, bool is_to_drop);
+  void add_name_edit(const NameEdit& edit);
   void add_to(Commands& commands) &&;
 
   std::string name;
@@ -197,6 +210,7 @@ struct TableDeclaration {
   /// its fields. The key is the name of a layout in which the text holds, and the name of the part.
   std::map<std::pair<std::string, std::string>, std::string> definitions = {};
   bool is_from_file = false;  ///< errors then advise edits of that file
+  NameEdits name_edits = {};
 
  private:
   AddKeys add_keys_;
@@ -224,9 +238,13 @@ struct Declarations {
   std::set<std::string, std::less<>> table_commands;
   std::map<std::string, Bytes, std::less<>> issuers;  ///< the encoded model::Rights of each
   std::set<std::string, std::less<>> writable;        ///< the tables that transactions may write
+  NameEdits name_edits;                               ///< in the parameters of commands
   bool has_tokens = false;
   bool has_consumers = false;
   std::string wrong;  ///< describes the first invalid registration; empty if there is none
+
+  /// Whether the program has anything that the stored schema records.
+  bool has_schema() const { return !tables.empty() || !sequences.empty(); }
 
   static const Declarations& of(const Commands& commands);
   static Declarations& to_change(Commands& commands);

@@ -39,6 +39,13 @@ inline constexpr std::size_t first_rule_position = std::size_t{1} << 20;
 /// This position stands for the rule keys of a row that cannot be read.
 inline constexpr std::size_t unknown_rule_keys_position = SIZE_MAX;
 
+/// The selection to which a page belongs.
+struct Listing {
+  std::string_view index;  ///< empty for the order of the table's own keys
+  const Range& range;
+  std::string_view prefix;  ///< with which all of its keys begin
+};
+
 /// A table in one transaction, with what the stored schema says about it.
 class OpenTable {
  public:
@@ -63,9 +70,9 @@ class OpenTable {
   /// Returns the row to which a pair of an index points.
   KeyValue row_of_entry(const KeyValue& entry, bool is_unique) const;
   static std::string_view key_of_entry(const KeyValue& entry, bool is_unique);
-  /// These two convert between a key in a range of the table or of an `index`, and PageOf::next.
-  Bytes cursor_of(std::string_view key, std::string_view index, const Range& range) const;
-  Bytes key_of_cursor(std::string_view cursor, std::string_view index, const Range& range) const;
+  /// These two convert between a key of a selection and PageOf::next.
+  Bytes cursor_of(std::string_view key, const Listing& listing) const;
+  Bytes key_of_cursor(std::string_view cursor, const Listing& listing) const;
 
   /// Whether the step of this rule is complete.
   bool has_rule(std::string_view name) const;
@@ -91,7 +98,7 @@ class OpenTable {
   void clear() const;
   /// Returns a number that changes with each write of the command.
   std::uint64_t writes() const;
-  /// Call this before storing a `row` with values that the stored layout would discard. It throws, or logs a warning.
+  /// Call this before storing a `row` with values that the stored layout would discard. It throws, unless some voters store just that.
   /// `kept` is that row as it would be read back.
   void report_loss(std::string_view key, std::string_view row, std::string_view kept) const;
   /// Takes the next number of a sequence that is above `highest`. An empty `sequence` stands for the table's own. Throws if the number

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -30,6 +31,10 @@ struct RemovedRows {
   static constexpr std::string_view error_name = "removed_rows";
 };
 inline constexpr std::string_view dry_run_argument = "dry run";
+/// Precedes the stored bytes of a key that is not of the table's type. No encoded value begins with this byte.
+inline constexpr char stored_key_mark = '\xc1';
+/// Runs the command that removes a row, if `args` name it by such a key.
+std::optional<Result<Bytes>> run_removal_by_stored_key(WriteTxn& txn, const Args& args, std::string_view table);
 /// Runs the command that removes a row. `args` begin with its key, and `remove` says whether it existed.
 Result<Bytes> run_removal(WriteTxn& txn, const Args& args, const std::function<bool()>& remove);
 

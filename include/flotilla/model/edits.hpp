@@ -3,7 +3,8 @@
 //
 //   constexpr auto jobs = model::table<int, Job>("jobs", model::added<"kicks">, model::widened<"size", int>);
 //
-// Each edit is a layout (layout.hpp) whose old structure the compiler derives. If you forget one, DB::open() prints it.
+// An edit that changes the stored bytes is a layout (layout.hpp) whose old structure the compiler derives. If you forget an
+// edit, DB::open() prints it.
 #pragma once
 
 #include <cstddef>
@@ -11,6 +12,7 @@
 #include <tuple>
 #include <type_traits>
 
+#include "flotilla/detail/declaration.hpp"
 #include "flotilla/detail/edited_row.hpp"
 #include "flotilla/model/layout.hpp"
 
@@ -145,10 +147,20 @@ namespace flotilla::model {
 template <FixedText Field>
 inline constexpr auto added = detail::FieldEdit<detail::AddedField<Field>>{detail::joined_text<"added_", Field>.view()};
 
-/// This field had the type `Old`: a narrower integer, or an optional or a container of those.
+/// This field had the type `Old`: a narrower integer, a float in place of a double, the same without std::optional, or a
+/// container of those.
 template <FixedText Field, class Old>
 inline constexpr auto widened =
     detail::FieldEdit<detail::WidenedField<Field, Old>>{detail::joined_text<"widened_", Field>.view()};
+
+/// A field, an enumerator or an alternative has a new name, and keeps its values. This holds at any depth of the key and the row.
+/// Pass it to Commands::add() for a name in the parameters of commands. You can delete it once the migration has recorded the name.
+template <FixedText Old, FixedText New>
+inline constexpr detail::NameEdit renamed{Old.view(), New.view(), true};
+
+/// An enumerator or an alternative is gone, and an unrelated one has its number. The program starts only if no row has it.
+template <FixedText Old, FixedText New>
+inline constexpr detail::NameEdit replaced{Old.view(), New.view(), false};
 
 /// This field was at `OldPosition`, counted from 1.
 template <FixedText Field, std::size_t OldPosition>

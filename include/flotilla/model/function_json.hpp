@@ -21,13 +21,13 @@ inline bool takes_one_structure(const model::Function& function) {
 
 namespace flotilla::model {
 
-/// Encodes the arguments in a JSON array. An empty body has none. If the only parameter is a structure, the body may be its
-/// object alone. An array that version 1.0 accepts gives the same bytes as it did there, so a request can be repeated with its id after
-/// an upgrade. Error: invalid_argument, whose message says which value is wrong.
+/// Encodes the arguments in a JSON array, or in an object with the names of the parameters. An empty body has none. If the only
+/// parameter is a structure, the body may be its object alone. An array that version 1.0 accepts gives the same bytes as it did there,
+/// so a request can be repeated with its id after an upgrade. Error: invalid_argument, whose message says which value is wrong.
 [[nodiscard]] Result<std::vector<Bytes>> arguments_from_json(const Function& function, std::string_view body);
 
-/// Encodes the arguments of a command line, each of which is JSON. A text needs no quotes, even if it looks like a number. Error: as
-/// above.
+/// Encodes the arguments of a command line, each of which is JSON. A text needs no quotes, even if it looks like a number. One
+/// object with the names of the parameters may stand for all of them. Error: as above.
 [[nodiscard]] Result<std::vector<Bytes>> arguments_from_words(const Function& function,
                                                               const std::vector<std::string>& words);
 

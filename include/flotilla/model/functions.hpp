@@ -19,6 +19,7 @@ struct Function {
   /// The same types with notes, such as `u8{0=open;1=paid}`.
   std::vector<std::string> parameter_meanings = {};
   std::string result_meaning = {};
+  std::vector<std::string> parameter_names = {};  ///< empty unless each parameter has one
 
   /// For the library.
   static Function of(const std::string& name, const CommandTypes& types) {
@@ -28,7 +29,8 @@ struct Function {
             types.result_type,
             types.shape,
             types.parameter_meanings,
-            types.result_meaning};
+            types.result_meaning,
+            types.parameter_names};
   }
   /// These two return the types with their notes if the member has sent those, and otherwise the plain types.
   const std::vector<std::string>& noted_parameters() const {

@@ -3,8 +3,8 @@
 //   constexpr auto with_tier = model::layout<CustomerV1, Customer>("with_tier");
 //   constexpr auto customers = model::table<CustomerKey, Customer>("customer", with_tier);
 //
-// All commands use the new type. Until DB::migrate() has begun the step, rows are stored in the old type, which discards
-// the new fields. So a command that sets one must wait for the step; see needs(). From then on, rows are stored in the new
+// All commands use the new type. Until the migration step has begun, rows are stored in the old type, so a write that sets
+// a new field fails with NotReady; see needs(). From then on, rows are stored in the new
 // type, and the step converts the others.
 #pragma once
 
@@ -78,7 +78,7 @@ struct KeepDefaults {
   void operator()(auto&) const {}
 };
 
-/// A layout that adds fields, changes their order or widens integers, also within nested structures and containers. Each old
+/// A layout that adds fields, changes their order or widens their types, also within nested structures and containers. Each old
 /// field is copied to the new one of the same name. The others keep their defaults, unless `fill(New&)` sets them.
 /// It must leave the old fields as they are.
 template <class Old, class New, class Fill = KeepDefaults>

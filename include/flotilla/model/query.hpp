@@ -50,11 +50,19 @@ class Query<R(P...)> {
  public:
   template <std::size_t Size>
   constexpr explicit Query(const char (&name)[Size]) : signature_(name) {}  // NOLINT(modernize-avoid-c-arrays)
+  /// Also names each parameter, as a Command does. Two parameters of one type need that.
+  template <std::size_t Size, std::size_t... Sizes>
+  requires(sizeof...(Sizes) >
+           0) constexpr Query(const char (&name)[Size],             // NOLINT(modernize-avoid-c-arrays)
+                              const char (&... parameters)[Sizes])  // NOLINT(modernize-avoid-c-arrays)
+      : signature_(name, parameters...) {}
 
   constexpr std::string_view name() const noexcept { return signature_.name(); }
-  QueryCall<R> operator()(const P&... values) const { return {name(), {encode_value(values)...}}; }
+  QueryCall<R> operator()(const detail::Passed<P>&... values) const {
+    return {name(), {detail::encode_argument<P>(values)...}};
+  }
 
-  static CommandTypes types() { return Command<R(P...)>::types(); }
+  CommandTypes types() const { return signature_.signature().types(); }
   /// Wraps `run`, which is not called if the arguments do not fit.
   template <class F>
   static QueryFn function(F run) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "flotilla/detail/open_table.hpp"
+#include "flotilla/detail/passed.hpp"
 #include "flotilla/detail/type_info.hpp"
 #include "flotilla/selection.hpp"
 
@@ -59,12 +60,13 @@ class RowCache {
 
  public:
   /// Returns nullptr if the table has no such row.
-  V* find(const K& key) {
+  V* find(const Passed<K>& key) {
     std::optional<V>& row = rows_[slots_.slot_of(declared_.keys().write(slots_.table(), key))];
     return row ? &*row : nullptr;
   }
   /// Throws model::Missing if the table has no such row.
-  V& at(const K& key) {
+  V& at(const Passed<K>& given) {
+    const K& key = given;
     V* const row = find(key);
     if (row == nullptr) throw_missing(slots_.table().name(), encode_value(key));
     return *row;

@@ -14,6 +14,7 @@
 #include "flotilla/detail/key_parts.hpp"
 #include "flotilla/detail/merged.hpp"
 #include "flotilla/detail/open_table.hpp"
+#include "flotilla/detail/passed.hpp"
 #include "flotilla/model/index.hpp"
 #include "flotilla/model/row_cache.hpp"
 #include "flotilla/model/rules.hpp"
@@ -25,10 +26,11 @@
 namespace flotilla::detail {
 
 /// The rows of a declared table, for a Selection. `Index` is void if they are in the order of their own keys.
-template <class Declared, class Index, class OrderedBy>
+template <class Declared, class Index, class OrderedBy, bool CanWrite>
 struct DeclaredSource {
   using Key = OrderedBy;
   using Row = std::pair<typename Declared::Key, typename Declared::Value>;
+  using Element = std::conditional_t<CanWrite, std::pair<typename Declared::Key, const typename Declared::Value>, Row>;
   static constexpr bool is_index = !std::is_void_v<Index>;
 
   const Declared* declared;
@@ -60,9 +62,11 @@ struct DeclaredSource {
       return declared->keys().bound(open, parts...);
     }
   }
-  Bytes cursor_of(std::string_view key, const Range& range) const { return open.cursor_of(key, index, range); }
-  Bytes key_of_cursor(std::string_view cursor, const Range& range) const {
-    return open.key_of_cursor(cursor, index, range);
+  Bytes cursor_of(std::string_view key, const Range& range, std::string_view prefix) const {
+    return open.cursor_of(key, {index, range, prefix});
+  }
+  Bytes key_of_cursor(std::string_view cursor, const Range& range, std::string_view prefix) const {
+    return open.key_of_cursor(cursor, {index, range, prefix});
   }
   void select_from(Range& range, const KeyStart& start) const {
     Ranges::from(range, start);
@@ -76,8 +80,8 @@ template <class Parts, std::size_t Skipped, std::size_t... I>
 std::tuple<std::tuple_element_t<Skipped + I, Parts>...> later_parts(std::index_sequence<I...>);
 
 /// The source for within(): the rows of an index whose first parts are fixed. Bounds compare the remaining parts, the tuple `Later`.
-template <class Declared, class Index, class Later>
-struct GroupSource : DeclaredSource<Declared, Index, Later> {
+template <class Declared, class Index, class Later, bool CanWrite>
+struct GroupSource : DeclaredSource<Declared, Index, Later, CanWrite> {
   Bytes fixed;
 
   template <class... Parts>
@@ -91,81 +95,58 @@ struct GroupSource : DeclaredSource<Declared, Index, Later> {
 };
 
 /// The source for by_any(): the rows of several such groups, merged.
-template <class Declared, class Index, class Later>
-struct MergedSource : DeclaredSource<Declared, Index, Later> {
-  static Bytes cursor_of(std::string_view place, const MergedRange&) { return Bytes(place); }
-  static Bytes key_of_cursor(std::string_view cursor, const MergedRange&) { return Bytes(cursor); }
+template <class Declared, class Index, class Later, bool CanWrite>
+struct MergedSource : DeclaredSource<Declared, Index, Later, CanWrite> {
+  static Bytes cursor_of(std::string_view place, const MergedRange&, std::string_view) { return Bytes(place); }
+  static Bytes key_of_cursor(std::string_view cursor, const MergedRange&, std::string_view) { return Bytes(cursor); }
   static void select_from(MergedRange& range, const KeyStart& start) { MergedRange::from(range, start); }
 };
 
-/// A declared table in one transaction. Rows are returned as copies. If a row cannot be decoded, the functions throw a std::runtime_error that names it.
+/// A declared table in one transaction. Rows are returned as const copies, so that `at(key).field += 1`, which would store
+/// nothing, does not compile. An integer that does not fit the key or the row throws std::out_of_range. If a row cannot be decoded, the functions throw a std::runtime_error that names it.
 template <class Declared, bool CanWrite>
 class DeclaredRows {
   using K = typename Declared::Key;
   using V = typename Declared::Value;
-  using Source = DeclaredSource<Declared, void, K>;
+  using Source = DeclaredSource<Declared, void, K, CanWrite>;
 
  public:
   DeclaredRows(const Declared& declared, const Table& rows) : declared_(&declared), open_(rows, declared.opener()) {}
 
-  model::Found<V> get(const K& key) const {
+  model::Found<V> get(const Passed<K>& given) const {
+    const K& key = given;
     const Bytes bytes = stored_key(key);
     const auto row = open_.rows().get(bytes);
     return row ? model::Found<V>(declared_->read_row(bytes, *row)) : model::Found<V>(open_.name(), encode_value(key));
   }
   /// Returns a row that must exist. Otherwise, this throws, and a command fails with model::Missing.
-#ifdef FLOTILLA_CONST_ROWS
-  /// The copy is const in a command, so that `at(key).field += 1`, which would store nothing, does not compile.
-  std::conditional_t<CanWrite && std::is_class_v<V>, const V, V> at(const K& key) const {
-    return existing(key, stored_key(key));
-  }
-#else
-  V at(const K& key) const {
-    return existing(key, stored_key(key));
-  }
-#endif
-  bool contains(const K& key) const {
-    return open_.rows().contains(stored_key(key));
-  }
+  const V at(const Passed<K>& key) const { return existing(key, stored_key(key)); }
+  bool contains(const Passed<K>& key) const { return open_.rows().contains(stored_key(key)); }
   /// Takes the same time for a table of any size.
-  std::uint64_t size() const {
-    return open_.rows().size();
-  }
-  bool empty() const {
-    return size() == 0;
-  }
-  model::Found<std::pair<K, V>> first() const {
-    return all().first();
-  }
-  model::Found<std::pair<K, V>> last() const {
-    return all_backward().first();
-  }
+  std::uint64_t size() const { return open_.rows().size(); }
+  bool empty() const { return size() == 0; }
+  model::Found<std::pair<K, V>> first() const { return all().first(); }
+  model::Found<std::pair<K, V>> last() const { return all_backward().first(); }
 
   // ---- selections; see selection.hpp
 
-  Selection<Source> all() const {
-    return select(open_.rows().all());
-  }
-  Selection<Source> all_backward() const {
-    return select(open_.rows().all_backward());
-  }
+  Selection<Source> all() const { return select(open_.rows().all()); }
+  Selection<Source> all_backward() const { return select(open_.rows().all_backward()); }
   /// The rows with low <= key < high, or all from `low` on.
-  Selection<Source> range(const K& low) const {
-    return select(open_.rows().range(bound(low)));
-  }
-  Selection<Source> range(const K& low, const K& high) const {
-    return select(open_.rows().range(bound(low), bound(high)));
+  Selection<Source> range(const Passed<K>& low) const { return select(open_.rows().range(bound<K>(low))); }
+  Selection<Source> range(const Passed<K>& low, const Passed<K>& high) const {
+    return select(open_.rows().range(bound<K>(low), bound<K>(high)));
   }
   /// The rows whose keys begin with these parts. If the key is a string, the argument is its beginning.
   template <class... Parts>
-  Selection<Source> prefix(const Parts&... parts) const {
+  auto prefix(const Parts&... parts) const {
     if constexpr (IsText<K>) {
-      return all().starting_with(parts...);
+      const Bytes start = key_prefix<K>(parts...);
+      return Selection<Source>(open_.rows().all(), {declared_, open_}, start).starting_with(start);
     } else {
-      if constexpr (Declared::Keys::is_converted) {
-        if (open_.is_origin()) return select(open_.rows().prefix(bound(parts...)));
-      }
-      return select(open_.rows().prefix(key_prefix<K>(parts...)));
+      Bytes start = stored_prefix(parts...);
+      Range range = open_.rows().prefix(start);
+      return PrefixSelection<Source, sizeof...(Parts)>(std::move(range), {declared_, open_}, std::move(start));
     }
   }
   /// The rows whose key in the index has these first parts, in the order of the index. A row comes once for each of its
@@ -175,8 +156,10 @@ class DeclaredRows {
     static_assert(IsIndex<Index>::value, "by() takes an index, or a reference that has one");
     static_assert(Declared::template has_part<Index>, "this index belongs to another table");
     using Key = KeyOfIndex<Index, K, V>;
-    return Selection<DeclaredSource<Declared, Index, Key>>(
-        open_.index(index.name).prefix(key_start<Key, true>(parts...).bytes), {declared_, open_, index.name});
+    Bytes start = key_start<Key, true>(parts...).bytes;
+    Range range = open_.index(index.name).prefix(start);
+    return PrefixSelection<DeclaredSource<Declared, Index, Key, CanWrite>, sizeof...(Parts)>(
+        std::move(range), {declared_, open_, index.name}, std::move(start));
   }
   /// The same rows, but from(), below() and the other bounds compare the parts after these.
   template <class Index, class... Parts>
@@ -187,8 +170,8 @@ class DeclaredRows {
     static_assert(given < count, "within() takes fewer parts than the index has: use by()");
     using Later = decltype(later_parts<All, given>(std::make_index_sequence<(given < count ? count - given : 0)>()));
     const Bytes fixed = key_start<All, true>(parts...).bytes;
-    return Selection<GroupSource<Declared, Index, Later>>(open_.index(index.name).prefix(fixed),
-                                                          {{declared_, open_, index.name}, fixed});
+    return Selection<GroupSource<Declared, Index, Later, CanWrite>>(open_.index(index.name).prefix(fixed),
+                                                                    {{declared_, open_, index.name}, fixed}, fixed);
   }
   /// The rows of within() for each element of `groups`, merged in the order of the later parts. An element is the first part of the
   /// index, or a tuple of its first parts.
@@ -210,8 +193,8 @@ class DeclaredRows {
         add(group);
       }
     }
-    return Selection<MergedSource<Declared, Index, Later>, MergedRange>(std::move(range),
-                                                                        {{declared_, open_, index.name}});
+    return Selection<MergedSource<Declared, Index, Later, CanWrite>, MergedRange>(std::move(range),
+                                                                                  {{declared_, open_, index.name}});
   }
   /// Returns the model::Total of one group, in one lookup. Throws model::NotReady unless the total is ready().
   template <class... Of, class... Parts>
@@ -234,28 +217,26 @@ class DeclaredRows {
 
   // ---- writes, which maintain indexes and rules. They throw model::Duplicate or model::Violated before they change anything.
 
-  void put(const K& key, const V& row) {
+  void put(const Passed<K>& key, const Passed<V>& row) {
     const Bytes bytes = stored_key(key);
     store(key, bytes, row, present_keys(key, bytes));
   }
   /// Returns whether the key is new. If the key exists, nothing changes.
-  bool insert(const K& key, const V& row) {
+  [[nodiscard]] bool insert(const Passed<K>& key, const Passed<V>& row) {
     const Bytes bytes = stored_key(key);
     if (open_.rows().contains(bytes)) return false;
     store(key, bytes, row, {});
     return true;
   }
   /// Stores a new row, and returns its key. The key is above all present keys, and above all that append() has ever returned.
-  K append(const V& row) {
-    return append_with({}, row);
-  }
+  K append(const Passed<V>& row) { return append_with({}, row); }
   /// Does the same, and the key is also the newest number of this sequence.
-  K append(const V& row, const model::Sequence& ids) {
+  K append(const Passed<V>& row, const model::Sequence& ids) {
     return append_with(ids.flotilla_declaration().name, row);
   }
   /// Passes a row that must exist to `change`, stores it, and returns it.
   template <class F>
-  V update(const K& key, F change) {
+  const V update(const Passed<K>& key, F change) {
     const Bytes bytes = stored_key(key);
     V row = existing(key, bytes);
     IndexKeys before = keys_of(key, bytes, row);
@@ -283,26 +264,20 @@ class DeclaredRows {
     });
   }
   /// Returns whether the row existed.
-  bool remove(const K& key) {
+  bool remove(const Passed<K>& key) {
     const Bytes bytes = stored_key(key);
     if (has_no_old_form(bytes)) return false;
     return writable().write(bytes, std::nullopt, present_keys(key, bytes), {});
   }
-  void clear() {
-    writable().clear();
-  }
+  void clear() { writable().clear(); }
 
  private:
   const OpenTable& writable() const {
     static_assert(CanWrite, "only a command can write: this table belongs to a ReadTxn or a Reader");
     return open_;
   }
-  Selection<Source> select(Range range) const {
-    return Selection<Source>(std::move(range), {declared_, open_});
-  }
-  Bytes stored_key(const K& key) const {
-    return declared_->keys().write(open_, key);
-  }
+  Selection<Source> select(Range range) const { return Selection<Source>(std::move(range), {declared_, open_}); }
+  Bytes stored_key(const Passed<K>& key) const { return declared_->keys().write(open_, key); }
   /// Whether the rows are still in the origin, whose key type cannot hold this key. stored_key() gives no bytes for such a key.
   bool has_no_old_form(std::string_view key) const {
     return Declared::Keys::is_converted && key.empty() && open_.is_origin();
@@ -310,6 +285,13 @@ class DeclaredRows {
   template <class... Parts>
   Bytes bound(const Parts&... parts) const {
     return declared_->keys().bound(open_, parts...).bytes;
+  }
+  template <class... Parts>
+  Bytes stored_prefix(const Parts&... parts) const {
+    if constexpr (Declared::Keys::is_converted) {
+      if (open_.is_origin()) return bound(parts...);
+    }
+    return key_prefix<K>(parts...);
   }
   K append_with(std::string_view sequence, const V& row) {
     constexpr bool is_number = std::is_integral_v<K> && !std::is_same_v<K, bool>;

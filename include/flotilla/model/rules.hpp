@@ -282,6 +282,7 @@ template <class Group, std::size_t Sums>
 struct TotalSource {
   using Key = Group;
   using Row = std::pair<Group, model::Total<Sums>>;
+  using Element = Row;
 
   OpenTable open;
   std::string_view name;
@@ -293,9 +294,11 @@ struct TotalSource {
   }
   KeyStart encoded(const auto&... parts) const { return key_start<Key, true>(parts...); }
   KeyStart start_of(const auto&... parts) const { return encoded(parts...); }
-  Bytes cursor_of(std::string_view key, const Range& range) const { return open.cursor_of(key, name, range); }
-  Bytes key_of_cursor(std::string_view cursor, const Range& range) const {
-    return open.key_of_cursor(cursor, name, range);
+  Bytes cursor_of(std::string_view key, const Range& range, std::string_view prefix) const {
+    return open.cursor_of(key, {name, range, prefix});
+  }
+  Bytes key_of_cursor(std::string_view cursor, const Range& range, std::string_view prefix) const {
+    return open.key_of_cursor(cursor, {name, range, prefix});
   }
   void select_from(Range& range, const KeyStart& start) const { Ranges::from(range, start); }
 };
@@ -367,8 +370,9 @@ struct TotalOf {
   auto select(const OpenTable& open, const Parts&... parts) const {
     static_assert(has_groups, "this total has no groups: use total()");
     const TotalSource<KeyOfIndex<Groups, K, V>, sizeof...(Amounts)> source{open, name};
-    return Selection<std::remove_const_t<decltype(source)>>(open.groups(name).prefix(source.encoded(parts...).bytes),
-                                                            source);
+    const Bytes prefix = source.encoded(parts...).bytes;
+    return PrefixSelection<std::remove_const_t<decltype(source)>, sizeof...(Parts)>(open.groups(name).prefix(prefix),
+                                                                                    source, prefix);
   }
 };
 

@@ -14,8 +14,8 @@ namespace flotilla::model {
 /// Gives out 1, 2, 3 and so on, and no number twice, even if its row was removed. A command that fails uses up no number. All
 /// sequences are rows of the table `flotilla:sequences`.
 ///
-/// Register it with Commands::add(). After DB::migrate(), a program that has renamed it then cannot start, instead of counting
-/// from 1 again.
+/// Register it with Commands::add(), or a command that takes a number fails. A program that has renamed it cannot start,
+/// because it would count from 1 again.
 class Sequence {
  public:
   template <std::size_t Size>

@@ -56,14 +56,14 @@ void describe_index(TableDeclaration& table, const model::IndexOf<Unique, F...>&
   (std::index_sequence_for<F...>());
 }
 
-template <class K, class V, class Layouts, class Indexes, class Origin, class Rules>
+template <class K, class V, class Layouts, class Indexes, class Origin, class Rules, std::size_t NameEditCount>
 class DeclaredTable;
 
 /// What model::table() returns.
 template <class K, class V, class... Layouts, std::size_t... I, class... Indexes, class Origin, std::size_t... R,
-          class... Rules>
+          class... Rules, std::size_t NameEditCount>
 class DeclaredTable<K, V, std::tuple<Layouts...>, PackOf<std::index_sequence<I...>, Indexes...>, Origin,
-                    PackOf<std::index_sequence<R...>, Rules...>> {
+                    PackOf<std::index_sequence<R...>, Rules...>, NameEditCount> {
   static_assert(is_allowed_or_explained<K, true>(),
                 "this type cannot be the key of a table; keys.hpp lists those that can");
   static_assert(!has_view<V>(), "a table returns copies of its rows: use std::string instead of std::string_view");
@@ -79,12 +79,14 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, PackOf<std::index_sequence<I..
   using Value = V;
 
   constexpr DeclaredTable(std::string_view name, std::string_view finished, const std::tuple<Layouts...>& layouts,
-                          const Pack<Indexes...>& indexes, const Origin& origin, const Pack<Rules...>& rules)
+                          const Pack<Indexes...>& indexes, const Origin& origin, const Pack<Rules...>& rules,
+                          const std::array<NameEdit, NameEditCount>& name_edits)
       : name_(name),
         formats_(finished, layouts, std::index_sequence_for<Layouts...>()),
         indexes_(indexes),
         keys_{origin},
-        rules_(rules) {
+        rules_(rules),
+        name_edits_(name_edits) {
     for (const std::string_view layout : formats_.names()) names_hash_ = hash_of_name(layout, names_hash_);
     ((names_hash_ = hash_of_name(value_at<I>(indexes).name,
                                  names_hash_ + value_at<I>(indexes).is_sparse + 2 * Indexes::is_unique)),
@@ -143,7 +145,8 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, PackOf<std::index_sequence<I..
   static Bytes key(const K& key) { return key_to_find(key); }
   /// Reads a row with `get(table, key)`. The origin has all rows until a single log entry clears it, so this asks the origin first.
   template <class Get>
-  Result<std::optional<V>> fetch(const K& of, const Get& get) const {
+  Result<std::optional<V>> fetch(const Passed<K>& given, const Get& get) const try {
+    const K& of = given;
     if constexpr (has_origin) {
       if (const auto old = keys_.old_key(of)) {
         const auto found = get(keys_.origin.name, key_to_find(*old));
@@ -151,6 +154,8 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, PackOf<std::index_sequence<I..
       }
     }
     return value(of, get(name_, key(of)));
+  } catch (const std::out_of_range& narrowed) {
+    return fail(Errc::invalid_argument, narrowed.what());
   }
   Result<std::optional<V>> value(const K& of, const Result<std::optional<Bytes>>& found) const try {
     if (!found) return fail(found.error());
@@ -182,6 +187,9 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, PackOf<std::index_sequence<I..
       }
     }
     formats_.describe(table);
+    if constexpr (NameEditCount > 0) {
+      for (const NameEdit& edit : name_edits_) table.add_name_edit(edit);
+    }
     if constexpr (part_count > 0) table.compute_keys_with(&add_stored_keys, Closure(new DeclaredTable(*this)));
     (describe_index<K, V>(table, indexes_.Slot<I, Indexes>::value), ...);
     (rules_.Slot<R, Rules>::value.template describe<K, V>(
@@ -205,6 +213,7 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, PackOf<std::index_sequence<I..
   Pack<Indexes...> indexes_;
   Keys keys_;
   Pack<Rules...> rules_;
+  std::array<NameEdit, NameEditCount> name_edits_;
   std::uint64_t names_hash_ = 1;
 };
 
@@ -246,6 +255,11 @@ constexpr auto layouts_of([[maybe_unused]] const PackOf<std::index_sequence<I...
   return layouts_making<V, V, sizeof...(T)>(std::tuple<T...>(value_at<I>(changes)...));
 }
 
+template <std::size_t... I, class... T>
+constexpr auto name_edits_of([[maybe_unused]] const PackOf<std::index_sequence<I...>, T...>& edits) {
+  return std::array<NameEdit, sizeof...(T)>{value_at<I>(edits)...};
+}
+
 }  // namespace flotilla::detail
 
 namespace flotilla::model {
@@ -255,12 +269,12 @@ template <class T>
 concept IsDeclaration = detail::IsDeclaration<T>;
 
 /// Declares a table with keys of type K and rows of type V. `parts` are its indexes, its rules, its edits and layouts with the oldest first, and was().
-/// Register it with Commands::add(). The rows are stored as a TableOf stores them, so it can take the place of one.
+/// Register it with Commands::add().
 template <class K, class V, class... Parts>
 constexpr auto table(std::string_view name, const Parts&... parts) {
   static_assert(((detail::IsIndex<Parts>::value || detail::IsLayout<Parts>::value || detail::IsOrigin<Parts>::value ||
                   detail::IsFieldEdit<Parts>::value || detail::IsRule<Parts> ||
-                  detail::is_one_of<Parts, detail::FinishedLayout, detail::DroppedName>)&&...),
+                  detail::is_one_of<Parts, detail::FinishedLayout, detail::DroppedName, detail::NameEdit>)&&...),
                 "the parts of a table are indexes and layouts, rules, and was()");
   static_assert((0 + ... + detail::IsOrigin<Parts>::value) <= 1, "a table has only one was(): migrate before the next");
   static_assert(!detail::IsText<V> || !(std::is_same_v<Parts, detail::FinishedLayout> || ...),
@@ -277,8 +291,10 @@ constexpr auto table(std::string_view name, const Parts&... parts) {
       (Pack<>() + ... +
        Candidate<detail::IsIndex<detail::AsIndex<Parts>>::value, detail::AsIndex<Parts>>{detail::as_index(parts)});
   auto rules = (Pack<>() + ... + Candidate<detail::IsRule<Parts>, Parts>{parts});
-  return detail::DeclaredTable<K, V, decltype(layouts), decltype(indexes), decltype(origin), decltype(rules)>(
-      name, finished.name, layouts, indexes, origin, rules);
+  auto names =
+      detail::name_edits_of((Pack<>() + ... + Candidate<std::is_same_v<Parts, detail::NameEdit>, Parts>{parts}));
+  return detail::DeclaredTable<K, V, decltype(layouts), decltype(indexes), decltype(origin), decltype(rules),
+                               names.size()>(name, finished.name, layouts, indexes, origin, rules, names);
 }
 
 /// Register this in place of a table, so that DB::migrate() removes its rows and its indexes. Until then, commands can use it.

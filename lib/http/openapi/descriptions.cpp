@@ -44,8 +44,11 @@ std::string function_description(const model::Function& function) {
   const std::string meanings =
       fmt::format(R"(,"meanings":{{"parameters":{},"result":{}}})", json_array_of(function.noted_parameters(), json),
                   function.result.empty() ? "null" : json(function.noted_result()));
-  return fmt::format(R"({{"name":{},"typed":{},"parameters":{},"result":{}{}}})", json(function.name),
+  return fmt::format(R"({{"name":{},"typed":{},"parameters":{},{}"result":{}{}}})", json(function.name),
                      function.is_typed, json_array_of(function.parameters, json),
+                     function.parameter_names.empty()
+                         ? ""
+                         : fmt::format(R"("names":{},)", json_array_of(function.parameter_names, json)),
                      function.result.empty() ? "null" : json(function.result), has_notes ? meanings : "");
 }
 

@@ -161,6 +161,15 @@ class OpenApi {
     return post;
   }
 
+  static Json named_arguments_schema(const model::Function& function, const Json& parameters) {
+    Json schema{{"type", "object"}, {"additionalProperties", false}};
+    for (std::size_t at = 0; at < parameters.size(); ++at) {
+      schema["properties"][function.parameter_names[at]] = parameters[at];
+      if (!function.parameters[at].starts_with("optional(")) schema["required"].push_back(function.parameter_names[at]);
+    }
+    return schema;
+  }
+
   void add_types(Json& post, const model::Function& function, const std::string& prefix) {
     const std::string owner = prefix + function.name;
     Json parameters = Json::array();
@@ -169,7 +178,9 @@ class OpenApi {
     post["requestBody"]["required"] = !parameters.empty();
     body_schema(post) = detail::takes_one_structure(function)
                             ? any_of_schemas({parameters[0], tuple_schema(parameters)})
-                            : tuple_schema(parameters);
+                        : function.parameter_names.empty()
+                            ? tuple_schema(parameters)
+                            : any_of_schemas({named_arguments_schema(function, parameters), tuple_schema(parameters)});
     answer_schema_of(post)["properties"]["result"] =
         function.result.empty() ? Json{{"type", "null"}} : schema_of_type(function.noted_result(), owner);
   }

@@ -22,6 +22,7 @@ void narrow(model::StoredRange& range, const Bytes& low, const std::optional<Byt
 }
 
 Result<void> narrow_listing(TypedRows& rows, const Target& target, std::string_view index) {
+  const model::StoredRange selected = rows.range;
   for (const std::string_view name : {"from", "to"}) {
     const auto word = target.value(name);
     if (!word) continue;
@@ -36,6 +37,9 @@ Result<void> narrow_listing(TypedRows& rows, const Target& target, std::string_v
     return fail(Errc::invalid_argument, "`next` takes the value that the page before it has returned");
   const auto key = cursors_of(target).key_of(*cursor);
   if (!key) return fail(Errc::invalid_argument, cursors_of(target).refusal());
+  const bool is_past_end = target.flag("reverse") ? *key < rows.range.low : rows.range.high && *key >= *rows.range.high;
+  if (!selected.contains(*key) || is_past_end)
+    return fail(Errc::invalid_argument, cursors_of(target).refusal_of_selection());
   target.flag("reverse") ? narrow(rows.range, {}, *key + '\0') : narrow(rows.range, *key, std::nullopt);
   return {};
 }

@@ -85,6 +85,7 @@ FUNCTIONS = {
     "options_add_query": [c_int, Handle, c_char_p, c_uint32, CommandFn, c_void_p],
     "options_add_tokens": [c_int, Handle],
     "options_add_consumers": [c_int, Handle],
+    "options_add_renamed": [c_int, Handle, c_char_p, c_char_p],
     "query": [c_int, Handle, c_char_p, BytesAt, c_size_t, c_int, c_int64, BytesAt],
     "query_async": [c_int, Handle, c_char_p, BytesAt, c_size_t, c_int, c_int64, DoneFn, c_void_p],
     "options_add_sql": [c_int, Handle],

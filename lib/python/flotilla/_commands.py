@@ -32,8 +32,7 @@ class Commands:
 
     With `standard`, they include "put", "remove" and the others of standard.hpp. With `tokens`, which all members must set,
     clients can sign in with named tokens. `consumers` does the same for durable consumers. With `sql`, clients can run
-    read-only SQL on this member. `tables` is the path of a table file, or a dict with its contents. It turns on the option
-    auto_migrate, unless DB() gets another value.
+    read-only SQL on this member. `tables` is the path of a table file, or a dict with its contents.
     """
 
     def __init__(self, *, standard=True, tokens=False, consumers=False, sql=False, tables=None):
@@ -44,6 +43,7 @@ class Commands:
         self._sql = sql
         self._added = []
         self._queries = []
+        self._renamed = []
 
     def add(self, function=None, *, name=None, version=1, removing=False, typed=False):
         """Registers `function(txn, *args)`, which returns bytes, a str or None. This also works as a decorator.
@@ -71,6 +71,10 @@ class Commands:
         self._queries.append((function, signature, _c.text(name or function.__name__)))
         return function
 
+    def renamed(self, old: str, new: str) -> None:
+        """Says that a parameter, or a field or an enumerator in one, has a new name, for the timers that wait with the old one."""
+        self._renamed.append((_c.text(old), _c.text(new)))
+
     def _admit(self, function, kind, method, typed):
         if not callable(function):
             raise TypeError(f"a {kind} is a function; to give it another name, write {method}(function, name=...)")
@@ -90,6 +94,8 @@ class Commands:
         """Returns the signatures of the commands and those of the queries, by name."""
         by_version = sorted(self._added, key=lambda added: added[3])
         of_commands = {name: typed or _signatures.UNTYPED for _, typed, name, *_ in by_version}
+        for names in self._renamed:
+            _c.check(library.flotilla_options_add_renamed(options, *names))
         if self._sql:
             _c.check(library.flotilla_options_add_sql(options))
         if self._tokens:

@@ -71,7 +71,7 @@ class DB(_c.Uncopyable):
         try:
             build = _build.build_id(commands._functions(), library.flotilla_version().decode())
             _c.check(library.flotilla_options_set(options, b"build_id", build.encode()))
-            if commands._tables is not None:  # before the options, which may turn auto_migrate off again
+            if commands._tables is not None:
                 _c.check(library.flotilla_options_add_tables(options, _c.view(commands._tables)))
             for name, value in values.items():
                 _c.check(library.flotilla_options_set(options, _c.text(name), _c.text(_option_text(name, value))))

@@ -45,7 +45,7 @@ void evaluate(Call& call) {
   const bool no_writes = declares_no_writes(source);
   if (read_only && !source.header.empty() && !no_writes) refuse_writing_script();
   execute(call, script_program(sha1, source.code), read_only || no_writes, [&](lua_State* state) {
-    if (!by_sha1 && !read_only) call.txn->table(scripts_table).insert(sha1, *text);
+    if (!by_sha1 && !read_only) static_cast<void>(call.txn->table(scripts_table).insert(sha1, *text));
     push_arguments(state, call, keys);
     set_global(state, "ARGV");
     set_global(state, "KEYS");
@@ -57,7 +57,7 @@ void load_script(Call& call) {
   const std::string sha1 = sha1_of(call.args[1]);
   const Source source(call.args[1]);
   execute(call, script_program(sha1, source.code), declares_no_writes(source), [](lua_State*) {});
-  call.txn->table(scripts_table).insert(sha1, call.args[1]);
+  static_cast<void>(call.txn->table(scripts_table).insert(sha1, call.args[1]));
   call.out.bulk(sha1);
 }
 

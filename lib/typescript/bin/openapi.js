@@ -45,7 +45,7 @@ export function describe(document) {
     if (isBlob(schema)) return 'blob';
     if (anyOf?.[0]['x-flotilla-type'] === 'nullable') return { patch: shapeOf(anyOf[0].prefixItems?.[0]) };
     // The keys of an object cannot be bytes, so a map of blobs keeps only its form as a list of pairs.
-    if (anyOf?.[0].type === 'object' && isBlob(anyOf[1]?.items?.prefixItems?.[0])) return shapeOf(anyOf[1]);
+    if (anyOf?.[0].type === 'object' && !anyOf[0].properties && isBlob(anyOf[1]?.items?.prefixItems?.[0])) return shapeOf(anyOf[1]);
     if ($ref) return component($ref.slice($ref.lastIndexOf('/') + 1));
     // The client converts the strings that stand for large integers, NaN and the infinities.
     if (anyOf?.[1]?.pattern === '^-?[0-9]+$') return 'bigint';

@@ -217,10 +217,9 @@ export class Client {
    * @param {unknown} args
    */
   #bodyOf(kind, name, args) {
-    const list = isObject(args) ? [args] : args;
-    if (!Array.isArray(list)) throw new TypeError('the arguments are an array such as ["alice", 90], or one object');
+    if (!Array.isArray(args) && !isObject(args)) throw new TypeError('the arguments are an array such as ["alice", 90], or one object');
     const api = this.#api;
-    return stringify(api && Object.hasOwn(api.args[kind], name) ? argumentOf(list, api.args[kind][name], api.named) : list);
+    return stringify(api && Object.hasOwn(api.args[kind], name) ? argumentOf(args, api.args[kind][name], api.named) : args);
   }
 
   /**

@@ -49,7 +49,7 @@ standard commands `put` and `remove`. For a declared table, `del` prints how man
 
   flotilla put users 7 '{"email": "alice@example.com", "city": "Oslo"}'
 
-A TableOf encodes keys that are not strings, and does not store their type. Name it with --key-type for `get` and `ls`.
+A table without a stored schema does not know the type of keys from encode_key(). Name it with --key-type for `get` and `ls`.
 Use u8 for a bool, and the underlying integer for an enumeration, a time or a duration. A key of several parts is a JSON array:
 
   flotilla get --key-type u64 orders 7
@@ -341,11 +341,10 @@ void add_data(Program& program) {
     };
     part.verb
         .add_option_function<std::string>("--key-type", set_type,
-                                          "the parts of the key of a TableOf: string, i8 to i64, or u8 to u64")
+                                          "the parts of a key from encode_key(): string, i8 to i64, or u8 to u64")
         ->option_text("TYPE,...");
     part.verb.add_flag("--readable", part.words.readable, readable_help);
-    return part.verb.add_flag("--typed", part.words.typed,
-                              "print the values of a TableOf as JSON. Not for strings, which are stored as they are");
+    return part.verb.add_flag("--typed", part.words.typed, "print values from encode_value() as JSON");
   };
   const auto add_key = [](const Part& part) {
     part.verb.add_option("TABLE", part.words.table, "the table")->required();

@@ -47,9 +47,12 @@ struct QueryArguments {
 
 int list_queries(const std::vector<model::Function>& queries) {
   for (const model::Function& query : queries) {
-    const std::string line =
-        query.is_typed ? fmt::format("{}({}) -> {}", query.name, fmt::join(query.parameters, ", "), query.result)
-                       : query.name + "(bytes...) -> bytes";
+    std::vector<std::string> parameters = query.parameters;
+    for (std::size_t at = 0; at < std::min(parameters.size(), query.parameter_names.size()); ++at)
+      parameters[at].insert(0, query.parameter_names[at] + ": ");
+    const std::string line = query.is_typed
+                                 ? fmt::format("{}({}) -> {}", query.name, fmt::join(parameters, ", "), query.result)
+                                 : query.name + "(bytes...) -> bytes";
     print(stdout, printable(line) + "\n");
   }
   if (queries.empty()) print(stderr, "The member has no queries that you may run.\n");

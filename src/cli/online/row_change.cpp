@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "encoding/typed_value.hpp"
+#include "flotilla/detail/hex.hpp"
 #include "flotilla/model/corrections.hpp"
 #include "flotilla/model/functions.hpp"
 #include "flotilla/model/recorded.hpp"
@@ -20,6 +21,11 @@ Result<model::RecordedTable> types_for_correction(Client& client, const std::str
 }
 
 Result<Bytes> key_for_correction(const model::RecordedTable& table, const std::string& text, bool is_stored) {
+  // A failed adoption lists in this form the keys that are not of the declared type. Any bytes are a text.
+  constexpr std::string_view raw = "bytes:";
+  if (!is_stored && text.starts_with(raw) && !table.has_text_keys()) {
+    if (const auto bytes = detail::bytes_of_hex(text.substr(raw.size()))) return detail::stored_key_mark + *bytes;
+  }
   const auto range = table.select(text);
   if (!range) return fail(range.error());
   auto key = range->is_one_row ? table.key_type().value_of_key(range->low) : std::nullopt;

@@ -54,7 +54,22 @@ Result<ImportTarget> ImportTarget::of(Client& client, const TableKinds& kinds, c
   const std::string typed = detail::import_command(table);
   const bool is_recorded = kinds.find(table) != nullptr;
   const auto status = client.status();  // this fails if the token lacks the permission
-  if ((status && std::ranges::count(status->steps, table, &Status::Step::table) > 0) || (offers(typed) && !is_recorded))
+  // An import reads the stored types. Indexes and rules do not change those, and an import may be what lets their steps succeed.
+  const auto changes_types = [&](const Status::Step& step) {
+    using enum Status::Step::Kind;
+    return step.table == table &&
+           (step.kind == record || step.kind == layout || step.kind == move || step.kind == drop_table);
+  };
+  const std::vector<Status::Step> steps = status ? status->steps : std::vector<Status::Step>();
+  const auto change = std::ranges::find_if(steps, changes_types);
+  if (change != steps.end() && change->state == Status::Step::State::failed) {
+    return fail(
+        Errc::invalid_argument,
+        fmt::format("the step to {} has failed: {}. Correct that with `flotilla put` or `flotilla del`, and run "
+                    "`flotilla migrate` before you import",
+                    change->description(), change->failure));
+  }
+  if (change != steps.end() || (offers(typed) && !is_recorded))
     return fail(
         Errc::invalid_argument,
         fmt::format("the stored schema of {} is not what the program declares. Let `flotilla migrate` finish first",

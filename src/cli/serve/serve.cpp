@@ -49,9 +49,8 @@ That needs --cluster or --join. Without them, it refuses to work, or forms a sec
 All members need the same commands. The program `flotilla` has the standard ones (put, remove, batch and others) and, even
 without --redis, those of redis::data_types(). Another program has only those that it passes to run_command_line().
 Both accept named tokens; see `flotilla token`.
-If the program declares tables, the member runs their migration steps with --auto-migrate. Without it, it logs the steps
-that are pending, and leaves them to `flotilla migrate`. --tables adds the tables of a file, and implies --auto-migrate
-unless you pass --auto-migrate=false.
+--tables adds the tables of a file. Migration steps that lose nothing start by themselves. The member logs the others, and
+leaves them to `flotilla migrate`.
 SIGINT and SIGTERM end the member cleanly, and a second signal does not hurry it. Closing its terminal ends it too.
 Without a terminal, it ignores SIGHUP. Log lines go to standard error. The token, the password and the configuration may
 come from a pipe, and the start then waits for its writer.
@@ -72,7 +71,7 @@ struct ServeWords {
   std::vector<std::string> join;
   std::string tables;
   bool learner = false;
-  bool auto_migrate = false;
+  std::optional<bool> auto_migrate;
   bool test_copy = false;
   std::string secret;
   std::string certificate;
@@ -251,9 +250,9 @@ bool wait_for_own_cluster(DB& db, const sigset_t& end) {
 }
 
 /// By default, a member does not migrate by itself, because that would end the time in which its program can be rolled back.
-void log_steps(const Status& status) {
+void log_waiting_steps(const Status& status, std::optional<bool> auto_migrate) {
   for (const Status::Step& step : status.steps) {
-    if (step.state == Status::Step::State::running) continue;
+    if (step.state == Status::Step::State::running || auto_migrate.value_or(!step.is_destructive)) continue;
     log_to_stderr(LogLevel::warning,
                   fmt::format("the step to {} {}. When all voters have this program, run `flotilla migrate`",
                               step_text(step), step.failure.empty() ? "is pending" : "has failed: " + step.failure));
@@ -261,14 +260,14 @@ void log_steps(const Status& status) {
 }
 
 /// Returns when a signal of `end` arrives, or the member has stopped.
-void wait_for_end(DB& db, const sigset_t& end, bool logs_steps) {
+void wait_for_end(DB& db, const sigset_t& end, std::optional<bool> auto_migrate) {
   ServiceManager manager;
   for (bool was_ready = false; !arrives(end, std::chrono::seconds(1));) {
     const Status status = db.status();
     if (status.fault) return;
     manager.report(status);
     // Before that, the member may lack the entries of steps that are done.
-    if (logs_steps && status.not_ready.empty() && !std::exchange(was_ready, true)) log_steps(status);
+    if (status.not_ready.empty() && !std::exchange(was_ready, true)) log_waiting_steps(status, auto_migrate);
   }
 }
 
@@ -384,7 +383,7 @@ int run_serve(const ServeWords& words, const Commands& commands) {
     print_welcome(words, db->status(), commands);
     if (words.services) services = start_services(*db, words.services, end);
     if (services) db->streams().release_early_connections();
-    if (services) wait_for_end(*db, end, !words.auto_migrate);
+    if (services) wait_for_end(*db, end, words.auto_migrate);
   }
   const auto fault = db->status().fault;  // the log has it already
   announce(stderr, fault
@@ -422,9 +421,9 @@ void add_serve(Program& program) {
                 "DIR is a copy of a one-member database: from now on, ignore --journal, --cluster and --join there");
   verb.add_flag("--learner", words.learner, "with --join: hold all data, but do not vote until `flotilla promote`");
   program.add_tables_option(verb);
-  verb.add_flag("--auto-migrate", words.auto_migrate,
-                "migrate as soon as all voters declare the same tables, and hold back writes until their constraints "
-                "are enforced");
+  verb.add_flag_function(
+      "--auto-migrate", [&words = words](std::int64_t count) { words.auto_migrate = count > 0; },
+      "also start the migration steps that drop or discard data. With =false, start no step");
   add_cluster_id(verb, words.cluster_id, "belong to no other cluster than this one; see Options::cluster_id");
   text("--secret", words.secret, "FILE", "the secret of the cluster, which `flotilla secret` makes");
   text("--certificate", words.certificate, "FILE", "see Options::certificate_file");
@@ -458,7 +457,6 @@ void add_serve(Program& program) {
     words.settings.begin_file();
     if (!words.config.empty()) words.overridden = read_config(verb, words.config);
     words.tables = program.tables;
-    if (verb.count("--auto-migrate") == 0) words.auto_migrate = !words.tables.empty();
     words.http = words.http || !words.http_origins.empty();
   });
 }

@@ -41,6 +41,10 @@ Result<void> parse_option(const OptionText& given, bool& value) {
   return detail::read_truth(given.text).map([&](bool read) { value = read; });
 }
 
+Result<void> parse_option(const OptionText& given, std::optional<bool>& value) {
+  return parse_option(given, value.emplace());
+}
+
 Result<void> parse_option(const OptionText& given, std::chrono::milliseconds& value) {
   using std::chrono::milliseconds;
   return detail::read_duration(given.text, milliseconds(1), milliseconds(given.name.ends_with("_ms") ? 1 : 0))

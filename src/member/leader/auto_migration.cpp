@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <chrono>
-#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "base/log_sink.hpp"
 #include "flotilla/db.hpp"
+#include "schema/migration/plan.hpp"
 
 namespace flotilla::member {
 namespace {
@@ -21,62 +21,68 @@ constexpr Duration planning_interval = std::chrono::milliseconds(500);
 constexpr unsigned quiet_attempts = 3;
 constexpr unsigned retry_doublings_max = 9;
 
-bool is_same_step(const Status::Step& one, const Status::Step& other) {
-  return std::tie(one.kind, one.table, one.name) == std::tie(other.kind, other.table, other.name);
-}
-
 }  // namespace
 
 void AutoMigration::advance(const Leader& leader, const Begin& begin) {
   const Index applied = store_.applied_index();  // read first, so that the steps are not older
   const bool has_changed = leader.term != seen_.term || leader.awaits_sessions != seen_.awaits_sessions;
-  const bool may_be_further = (current_ || seen_applied_ < leader.term_start) && applied != seen_applied_;
+  const bool may_be_further = (is_busy_ || seen_applied_ < leader.term_start) && applied != seen_applied_;
   if (!has_changed && !may_be_further && leader.now < seen_.now + planning_interval) return;
   if (has_changed) changed_at_ = leader.now;
-  if (current_ && has_changed) current_->retry_at = {};
-  if (current_ && leader.term != seen_.term) current_->begun_by = {};  // that entry may be lost
+  for (auto& [name, efforts] : efforts_) {
+    if (has_changed) efforts.retry_at = {};
+    if (leader.term != seen_.term) efforts.begun_by = {};  // that entry may be lost
+  }
   seen_ = leader;
   seen_applied_ = applied;
 
   const std::vector<Status::Step> steps = program_.steps();
-  is_busy_ = !steps.empty();
-  if (steps.empty()) return current_.reset();
-  if (!current_ || !is_same_step(current_->step, steps.front())) {
-    current_.emplace(Current{steps.front()});
-    changed_at_ = leader.now;
-  }
-  current_->step = steps.front();
-  if (applied >= leader.term_start) is_busy_ = drive(*current_, leader.now, applied, begin) || leader.awaits_sessions;
+  std::erase_if(efforts_, [&](const auto& one) { return std::ranges::count(steps, one.first, state::name_of) == 0; });
+  const Status::Step* const step = state::next_step(steps, options_.auto_migrate.value_or(false),
+                                                    [&](const Status::Step& one) { return is_stuck(one, leader); });
+  is_busy_ = step != nullptr;
+  if (step == nullptr) return;
+  if (!efforts_.contains(state::name_of(*step))) changed_at_ = leader.now;
+  efforts_.try_emplace(state::name_of(*step));
+  if (applied >= leader.term_start) is_busy_ = drive(*step, leader.now, begin) || leader.awaits_sessions;
 }
 
-bool AutoMigration::drive(Current& current, Duration now, Index applied, const Begin& begin) {
-  const Status::Step& step = current.step;
+bool AutoMigration::is_stuck(const Status::Step& step, const Leader& leader) {
+  const auto at = efforts_.find(state::name_of(step));
+  if (at == efforts_.end() || seen_applied_ < at->second.begun_by) return false;
+  const Efforts& efforts = at->second;
+  // A step that failed before this member began to migrate gets another attempt, because the program may be corrected now.
+  if (step.state == Status::Step::State::failed && efforts.attempts > 0) return warn(step, step.failure), true;
+  return (efforts.attempts > 0 || efforts.is_refused) && leader.now < efforts.retry_at;
+}
+
+bool AutoMigration::drive(const Status::Step& step, Duration now, const Begin& begin) {
+  Efforts& efforts = efforts_.at(state::name_of(step));
   if (step.state == Status::Step::State::running) {
-    current.attempts = std::max(current.attempts, 1U);
+    efforts.attempts = std::max(efforts.attempts, 1U);
     return step.rows_total <= awaited_rows_max;
   }
-  if (applied < current.begun_by) return true;
-  // A step that failed before this member began to migrate gets another attempt, because the program may be corrected now.
-  if (step.state == Status::Step::State::failed && current.attempts > 0) return warn(current, step.failure), false;
-  if (now < current.retry_at) return false;
-  if (current.attempts >= quiet_attempts) warn(current, "it does not begin");
+  if (seen_applied_ < efforts.begun_by) return true;
+  if (now < efforts.retry_at) return false;
+  if (efforts.attempts >= quiet_attempts) warn(step, "it does not begin");
 
   const state::StepCall call = state::step_call(step, model::MigrateOptions::adaptive);
   const std::vector<std::string_view> args(call.args.begin(), call.args.end());
   const Result<Index> begun = program_.complete_step(call.command, args).value_or(call).and_then(begin);
   // In a rolling upgrade, it is normal that the voters refuse.
-  if (!begun && begun.error() == Errc::command_failed) warn(current, begun.error().message());
-  if (begun) current.begun_by = *begun;
-  current.retry_at = now + planning_interval * (1U << std::min(current.attempts, retry_doublings_max));
-  if (begun) ++current.attempts;
+  efforts.is_refused = !begun && begun.error() == Errc::command_failed;
+  if (efforts.is_refused) warn(step, begun.error().message());
+  if (begun) efforts.begun_by = *begun;
+  efforts.retry_at = now + planning_interval * (1U << std::min(efforts.attempts, retry_doublings_max));
+  if (begun) ++efforts.attempts;
   return begun.has_value();
 }
 
-void AutoMigration::warn(Current& current, std::string_view why) {
-  if (std::exchange(current.has_warned, true)) return;
-  log_line(log_sink_, LogLevel::warning,
+void AutoMigration::warn(const Status::Step& step, std::string_view why) {
+  if (std::exchange(efforts_.at(state::name_of(step)).has_warned, true)) return;
+  log_line(options_.log_sink, LogLevel::warning,
            "the migration has stopped at the step to {}: {}. Remove the cause, and run `flotilla migrate`",
-           current.step.description(), why);
+           step.description(), why);
 }
 
 bool AutoMigration::delays_calls(Duration now) const {

@@ -4,7 +4,7 @@
 #pragma once
 
 #include <functional>
-#include <optional>
+#include <map>
 
 #include "base/executor.hpp"
 #include "flotilla/options.hpp"
@@ -26,32 +26,38 @@ class AutoMigration {
   /// Appends the entry that begins a step, unless the voters do not allow it.
   using Begin = std::function<Result<Index>(const state::StepCall&)>;
 
-  AutoMigration(const state::Store& store, const state::Program& program, const LogSink& log_sink)
-      : store_(store), program_(program), log_sink_(log_sink) {}
+  AutoMigration(const state::Store& store, const state::Program& program, const Options& options)
+      : store_(store),
+        program_(program),
+        options_(options),
+        is_on_(options.auto_migrate != false && program.declarations().has_schema()) {}
 
+  bool is_on() const { return is_on_; }
   /// Cheap, unless there are steps and entries were applied since the last call.
   void advance(const Leader& leader, const Begin& begin);
   /// Whether the migration is about to get further. Requires: advance().
   bool delays_calls(Duration now) const;
 
  private:
-  /// The first of the remaining steps.
-  struct Current {
-    Status::Step step;
+  /// What this member has tried with one of the remaining steps.
+  struct Efforts {
     unsigned attempts = 0;
     Index begun_by = {};
     Duration retry_at = {};
     bool has_warned = false;
+    bool is_refused = false;  ///< for another reason than that the voters have different programs
   };
 
+  bool is_stuck(const Status::Step& step, const Leader& leader);
   /// Returns whether calls should wait for the step.
-  bool drive(Current& current, Duration now, Index applied, const Begin& begin);
-  void warn(Current& current, std::string_view why);
+  bool drive(const Status::Step& step, Duration now, const Begin& begin);
+  void warn(const Status::Step& step, std::string_view why);
 
   const state::Store& store_;
   const state::Program& program_;
-  const LogSink& log_sink_;
-  std::optional<Current> current_;
+  const Options& options_;
+  const bool is_on_;
+  std::map<state::StepName, Efforts> efforts_;
   Leader seen_{};
   Index seen_applied_;
   bool is_busy_ = false;

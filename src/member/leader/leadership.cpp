@@ -43,7 +43,7 @@ Result<void> Leadership::retire_indexes() {
 
 void Leadership::advance_migration() {
   raft::Core& core = parts_.driver.core();
-  if (!options_.auto_migrate || core.role() != Role::leader) return;
+  if (!migration_.is_on() || core.role() != Role::leader) return;
   update_command_sets();
   const auto begin = [&](const state::StepCall& call) -> Result<Index> {
     const std::vector<std::string_view> args(call.args.begin(), call.args.end());
@@ -70,7 +70,7 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, const SharedBytes&
   if (parts_.tally.is_stuck() && !parts_.tally.own().voting.some_early)
     return fail(Errc::proposal_dropped, "the command waits until a majority has confirmed the earlier ones");
   if (auto retired = retire_indexes(); !retired) return fail(retired.error());
-  if (options_.auto_migrate && !is_schema_command(state::command_name(entry.view()))) {
+  if (migration_.is_on() && !is_schema_command(state::command_name(entry.view()))) {
     advance_migration();
     // A full database must still accept the commands that make room for the step.
     if (migration_.delays_calls(parts_.loop.now()) && !parts_.space.refusal())
@@ -112,8 +112,8 @@ Result<unsigned> Leadership::usable_version(std::string_view name, unsigned vers
     version = is_established ? 0 : command_sets_.version_before(name, version);
     if (version != 0) continue;
     return fail(Errc::unknown_command,
-                fmt::format("the command '{}' needs {}, so the call was not applied. Call DB::migrate(), "
-                            "then call it again",
+                fmt::format("the command '{}' needs {}, so the call was not applied. Call it again after the "
+                            "migration. `flotilla status` shows its steps",
                             name, *need));
   }
   return version;

@@ -66,7 +66,7 @@ class Leadership {
   /// Makes the changes of the members that need no request (see upkeep()), sweeps out expired request ids, and warns of
   /// voters that do not answer.
   void tick();
-  /// Begins the next migration step, if Options::auto_migrate is set. To be called when entries were applied.
+  /// Begins the next migration step that Options::auto_migrate allows. To be called when entries were applied.
   void advance_migration();
   /// See Status::commands_without_version.
   std::vector<std::string> commands_without_version();
@@ -92,7 +92,7 @@ class Leadership {
   CommandSets command_sets_;
   Term term_;                  ///< the last one in which this member has used command_sets_ as the leader
   state::TableParts retired_;  ///< the indexes that it has taken out of use in that term
-  AutoMigration migration_{parts_.store, parts_.program, options_.log_sink};
+  AutoMigration migration_{parts_.store, parts_.program, options_};
   SilentVoters silent_voters_;
   Transfers transfers_;
   std::optional<unsigned> asked_ticks_;  ///< see LeaderView

@@ -52,7 +52,6 @@ Status Reporting::status() const {
   status.old_versions = context_.data_dir.program().old_versions(status.first_index);
   if (const auto failed = store.machine().failed_timers()) {
     for (const auto& [command, count] : failed->by_command) status.failed_timers.push_back({command, count});
-    status.discarded_timers = failed->discarded;
   }
   status.steps = context_.data_dir.program().steps();
   // A failed migration step is reported only once a checkpoint includes the failure. An operator may react by starting

@@ -10,6 +10,7 @@
 
 #include "encoding/meaning.hpp"
 #include "encoding/text.hpp"
+#include "schema/compatibility/new_names.hpp"
 #include "schema/declared/declared.hpp"
 
 namespace flotilla::state {
@@ -32,6 +33,9 @@ std::size_t place_of(const FieldNames& names, const std::string& name) {
 
 /// Whether model::widened converts the one type to the other.
 bool is_widening(const detail::TypeTree& old, const detail::TypeTree& own) {
+  if (own.kind == "optional" && old.kind != "optional")
+    return encoding::meaning_of(old) == encoding::meaning_of(own.parts[0]) || is_widening(old, own.parts[0]);
+  if (old.kind == "f" && own.kind == "f") return old.count() <= own.count();
   if (old.is_integer() && own.is_integer()) {
     const bool are_plain = old.names.empty() && own.names.empty() && !old.scale && !own.scale;
     return are_plain && own.least() <= old.least() && own.largest() >= old.largest();
@@ -58,10 +62,23 @@ FieldNames unmoved_fields(const FieldNames& old, const FieldNames& own) {
   return best;
 }
 
-/// Gives each field that `own` lacks the name of a new one that could hold it, preferably the nearest. Returns a list of these
-/// renames, such as "a to b".
-std::string guess_renames(detail::TypeTree& old, const detail::TypeTree& own, const FieldFits& fits) {
-  std::vector<std::string> renames;
+using Renames = std::vector<std::pair<std::string, std::string>>;
+
+/// Gives the fields that `own` lacks the names that the table's edits declare.
+void apply_renames(detail::TypeTree& old, const detail::TypeTree& own, const detail::NameEdits& edits) {
+  const FieldNames wanted = names_in(own), taken = names_in(old);
+  for (detail::TypeTree& field : old.parts) {
+    if (place_of(wanted, field.field) < wanted.size()) continue;
+    const auto is_it = [&](const std::string& name) {
+      return place_of(taken, name) == taken.size() && leads_to(edits, field.field, name);
+    };
+    if (const auto name = std::ranges::find_if(wanted, is_it); name != wanted.end()) field.field = *name;
+  }
+}
+
+/// Gives each field that `own` lacks the name of a new one that could hold it, preferably the nearest.
+Renames guess_renames(detail::TypeTree& old, const detail::TypeTree& own, const FieldFits& fits) {
+  Renames renames;
   const FieldNames wanted = names_in(own);
   for (std::size_t at = 0; at < old.parts.size(); ++at) {
     detail::TypeTree& field = old.parts[at];
@@ -75,10 +92,10 @@ std::string guess_renames(detail::TypeTree& old, const detail::TypeTree& own, co
       if (is_new && can_hold && (!nearest || distance(other) < distance(*nearest))) nearest = other;
     }
     if (!nearest) continue;
-    renames.push_back(fmt::format("{} to {}", field.field, wanted[*nearest]));
+    renames.emplace_back(field.field, wanted[*nearest]);
     field.field = wanted[*nearest];
   }
-  return fmt::format("{}", fmt::join(renames, " and "));
+  return renames;
 }
 
 /// Collects the edits in an order in which they apply, and keeps the names of the fields as they are after those.
@@ -87,6 +104,11 @@ class EditList {
   EditList(const detail::TableDeclaration& table, const StoredTable& stored, const detail::TypeTree& old,
            const detail::TypeTree& own)
       : table_(table), stored_(stored), old_(old), own_(own), fields_(names_in(old)), wanted_(names_in(own)) {}
+
+  void rename(const Renames& renames) {
+    for (const auto& [from, to] : renames) edits_.push_back(name_edit_text(table_, "renamed", from, to));
+    name_edits_ = edits_.size();
+  }
 
   /// Returns false if a field has changed in a way that no edit expresses.
   bool remove_and_widen(const FieldFits& fits) {
@@ -125,8 +147,8 @@ class EditList {
 
   /// Returns a phrase that begins with "add".
   std::string advice(const detail::FormatDeclaration& format) const {
-    std::string text = fmt::format("add `{}` to the {} of the table", fmt::join(edits_, ", "),
-                                   table_.is_from_file ? R"("edits")" : "parts");
+    std::string text = phrase_to_add(table_, fmt::format("{}", fmt::join(edits_, ", ")));
+    if (edits_.size() == name_edits_) return text;  // their order does not matter
     if (&format != &table_.formats.back()) {
       text += ", before its layout " + (&format)[1].layout;
     } else if (!format.layout.empty()) {
@@ -162,6 +184,7 @@ class EditList {
   FieldNames fields_;
   const FieldNames wanted_;
   std::vector<std::string> edits_;
+  std::size_t name_edits_ = 0;
 };
 
 }  // namespace
@@ -191,7 +214,7 @@ std::optional<std::string> spelling_of(const detail::TypeTree& type) {
 std::string advice_on_edits(const detail::TableDeclaration& table, const detail::FormatDeclaration& format,
                             const StoredTable& stored, std::string_view meaning, const FieldFits& fits) {
   const std::string_view last_resort = table.is_from_file ? advice_on_file_rows : advice_on_layouts;
-  const auto old = detail::TypeTree::parse(meaning);
+  auto old = detail::TypeTree::parse(meaning);
   const auto own = detail::TypeTree::parse(format.row_meaning);
   // An edit changes only the outermost structure, so it cannot express a change of one that contains itself.
   if (!old || !own || old->kind != own->kind || (old->kind != "struct" && old->kind != "named") ||
@@ -199,25 +222,32 @@ std::string advice_on_edits(const detail::TableDeclaration& table, const detail:
     return std::string(last_resort);
   // A further edit could hide a mistake in the declared ones, and even discard a field that was only renamed.
   const bool has_edits = &format != &table.formats.back() && (&format)[1].is_edit;
-  const auto phrase_for = [&](const detail::TypeTree& before) -> std::optional<std::string> {
+  apply_renames(*old, *own, table.name_edits);
+  const auto phrase_for = [&](const detail::TypeTree& before, const Renames& renames) -> std::optional<std::string> {
     EditList edits(table, stored, before, *own);
+    edits.rename(renames);
     if (!edits.remove_and_widen(fits)) return std::nullopt;
     edits.move_and_add();
     return edits.empty() || (has_edits && edits.removes()) ? std::nullopt : std::optional(edits.advice(format));
   };
-  std::string text = has_edits ? "Check the names, former types and positions in the edits of the table. " : "";
-  const std::optional<std::string> plain = phrase_for(*old);
+  const FieldNames wanted = names_in(*own);
+  const auto is_gone = [&](const detail::TypeTree& field) { return place_of(wanted, field.field) == wanted.size(); };
+  std::string text(std::ranges::any_of(old->parts, is_gone) ? unless_migrated(table) : "");
+  if (has_edits) text += "Check the names, former types and positions in the edits of the table. ";
+  const std::string_view removed = table.is_from_file ? R"("removed")" : "model::removed";
+  const std::optional<std::string> plain = phrase_for(*old, {});
   detail::TypeTree renamed = *old;
-  const std::string renames = guess_renames(renamed, *own, fits);
-  if (const auto keeping = renames.empty() ? std::nullopt : phrase_for(renamed)) {
-    text += fmt::format("If you have renamed {}, {}. ", renames, *keeping);
-    if (plain) text += fmt::format("Otherwise, {}. ", *plain);
+  const Renames renames = guess_renames(renamed, *own, fits);
+  if (const auto keeping = renames.empty() ? std::nullopt : phrase_for(renamed, renames)) {
+    std::vector<std::string> list;
+    for (const auto& [from, to] : renames) list.push_back(fmt::format("{} to {}", from, to));
+    text += fmt::format("If you have renamed {}, {}. ", fmt::join(list, " and "), *keeping);
+    if (plain || has_edits)
+      text += fmt::format("Otherwise, {}. ", plain.value_or(fmt::format("declare the old field with {}", removed)));
   } else if (plain) {
     text += fmt::format("{}{}. ", has_edits ? "If they are right, a" : "A", plain->substr(1));
   } else if (has_edits) {
-    text +=
-        fmt::format("A field that was only renamed needs no edit. If you have also removed one, declare that with {}. ",
-                    table.is_from_file ? R"("removed")" : "model::removed");
+    text += fmt::format("If you have also removed a field, declare that with {}. ", removed);
   } else {
     return std::string(last_resort);
   }

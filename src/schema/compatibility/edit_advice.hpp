@@ -13,9 +13,9 @@
 namespace flotilla::state {
 
 inline constexpr std::string_view advice_on_layouts =
-    "A row may gain optional fields at its end, and a field may be renamed. This change needs a model::layout()";
+    "A row may gain optional fields at its end. This change needs a model::layout()";
 inline constexpr std::string_view advice_on_file_rows =
-    "A row may gain optional fields at its end, and a field may be renamed. A table file cannot express this change. "
+    "A row may gain optional fields at its end. A table file cannot express this change. "
     "Export the rows and import them into a new table, or declare a model::layout() in C++";
 inline constexpr std::string_view advice_on_file_parts =
     R"(To change a part, give it a new name, and keep the old one as it was, with "dropped": true)";

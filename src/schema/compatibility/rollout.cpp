@@ -130,25 +130,28 @@ void refuse_lost_value(detail::WriteTxnState& command, std::string_view table, c
     const auto theirs = voter.meanings.tables.find(table), own = voters.own().meanings.tables.find(table);
     return theirs != voter.meanings.tables.end() && theirs->second.rows == own->second.rows;
   };
-  if (!command.rules().refuses_lost_values || !voters.are_all_known() ||
-      !std::ranges::all_of(voters.known(), has_own_layouts))
-    return;
+  const bool have_all_layouts = voters.are_all_known() && std::ranges::all_of(voters.known(), has_own_layouts);
+  if (!command.rules().refuses_lost_values) return;
   const auto& declared = *find_table(detail::Declarations::of(*command.program().commands), table);
   const auto* const format =
       stored == nullptr ? &declared.formats.front() : find_format(declared, stored->format.layout);
-  const auto refuse = [&](std::string_view what) {
-    command.came_too_early();
-    throw not_ready_error(table, {},
-                          fmt::format("the row {} of {} is still stored in a layout that {}. Call DB::migrate()",
-                                      key_text(declared.key_type, written.first), table, what));
-  };
   const std::span pending(format + 1, &declared.formats.back() + 1);
-  // Programs with layouts may rely on losing a new field, and a lossy layout is meant to change values.
-  if (std::ranges::all_of(pending, &detail::FormatDeclaration::is_edit)) refuse("cannot hold all of its fields");
-  if (std::ranges::any_of(pending, &detail::FormatDeclaration::is_lossy)) return;
   const auto own = TypeTree::parse(declared.formats.back().row_meaning), old = TypeTree::parse(format->row_meaning);
-  const auto field = own && old ? encoding::lost_field(*own, *old, written.second, kept) : std::nullopt;
-  if (field.has_value()) refuse(field->empty() ? "would change its value" : "would change the field " + *field);
+  const bool are_edits = std::ranges::all_of(pending, &detail::FormatDeclaration::is_edit);
+  const auto field = own && old && !are_edits ? encoding::lost_field(*own, *old, written.second, kept) : std::nullopt;
+  // Earlier releases let a layout lose a new field, and a lossy one change any.
+  const bool was_refused = are_edits || (field && std::ranges::none_of(pending, &detail::FormatDeclaration::is_lossy));
+  if (!command.rules().refuses_all_lost_values && !(was_refused && have_all_layouts)) return;
+  const std::string problem = fmt::format("the row {} of {} is still stored in a layout that {}",
+                                          key_text(declared.key_type, written.first), table,
+                                          !field           ? "cannot hold all of its fields"
+                                          : field->empty() ? "would change its value"
+                                                           : "would change the field " + *field);
+  // The voters with the older program store the row, so this one must too.
+  if (!have_all_layouts)
+    return command.set_caveat(problem + ". Finish the upgrade, and then write that row again", table);
+  command.came_too_early();
+  throw not_ready_error(table, {}, problem + ". Call again after the migration. `flotilla status` shows its steps");
 }
 
 }  // namespace flotilla::state

@@ -8,6 +8,7 @@
 #include "encoding/meaning.hpp"
 #include "encoding/type_tree.hpp"
 #include "schema/compatibility/edit_advice.hpp"
+#include "schema/compatibility/new_names.hpp"
 #include "schema/compatibility/retyping.hpp"
 #include "schema/compatibility/type_check.hpp"
 #include "schema/declared/declared.hpp"
@@ -88,21 +89,31 @@ Misreading search(const ReadTxn& txn, const StoredPart& part, const TypeTree& ty
   return std::nullopt;
 }
 
-/// Looks for a stored enumerator or alternative whose name now has another number. With `needs_names`, it also looks
-/// for one whose name is gone.
-Misreading misread_number(const ReadTxn& txn, const StoredPart& part, bool needs_names) {
+/// Looks for a stored enumerator or alternative whose name now has another number, or whose number has an unrelated
+/// name. With `needs_names`, it also looks for one whose name is gone.
+Misreading misread_number(const ReadTxn& txn, const StoredPart& part, const ProgramNotes& writer, bool needs_names) {
   ComparedPart compared(part);
   encoding::MeaningChange::Numbers& numbers = compared.change.moved;
   if (needs_names) numbers.merge(compared.change.removed);
+  std::map<std::string, std::string> advice;
+  for (const NewName& name : compared.change.new_names) {
+    if (!name.number || is_rename(part.table.name_edits, writer, name)) continue;
+    // A program with this edit has already started on these rows, so it has written those that have the number now.
+    if (writer.name_edits && is_replacement(*writer.name_edits, name) && is_replacement(part.table.name_edits, name))
+      continue;
+    numbers[{name.parent, *name.number}] = change_text(name);
+    advice[change_text(name)] = advice_on_stored_name(part.table, name);
+  }
   if (numbers.empty()) return std::nullopt;
+  Misreading problem;
   const Misreading found = search(txn, part, compared.written, [&](std::string_view value) {
-    Misreading problem;
     encoding::each_number(compared.written, value, [&](const TypeTree& place, std::int64_t number) {
       if (const auto at = numbers.find({&place, number}); at != numbers.end()) problem = at->second;
     });
     return problem;
   });
-  return found ? Misreading(fmt::format("{}. {}", *found, keep_numbers)) : std::nullopt;
+  if (!found || !problem) return std::nullopt;
+  return fmt::format("{}. {}", *found, advice.contains(*problem) ? advice.at(*problem) : keep_numbers);
 }
 
 /// Looks for values that `writer` has stored and this program would misread. The stored schema may not show them,
@@ -110,9 +121,17 @@ Misreading misread_number(const ReadTxn& txn, const StoredPart& part, bool needs
 Misreading misread_unrecorded(const ReadTxn& txn, const StoredPart& recorded, const ProgramNotes& writer) {
   const StoredPart part{recorded.table, recorded.format, meaning_in(writer.meanings, recorded), recorded.own};
   if (part.written.empty() || part.written == part.own || part.written == recorded.written) return {};
-  if (Misreading found = misread_number(txn, part, false)) return found;
+  if (Misreading found = misread_number(txn, part, writer, false)) return found;
+  const ComparedPart compared(part), since_record(recorded);
+  for (const NewName& name : compared.change.new_names) {
+    // An edit of the recorded name also explains why the writer's name for that field is gone.
+    const bool is_recorded = std::ranges::count(since_record.change.new_names, name.to, &NewName::to) > 0;
+    if (name.number || is_recorded || is_rename(part.table.name_edits, writer, name) ||
+        txn.table(part.table.name).empty())
+      continue;
+    return fmt::format("{}. {}", change_text(name), advice_on_name(part.table, name));
+  }
   if (part.format == nullptr || !incompatibility_of_rows(part.table.name, part.written, part.own)) return {};
-  const ComparedPart compared(part);
   const auto known = TypeTree::parse(compared.change.conflict ? recorded.written : part.own);
   const auto readable = known ? Shape::parse(known->shape()) : std::nullopt;
   const auto written = Shape::parse(compared.written.shape());
@@ -128,12 +147,9 @@ Misreading misread_unrecorded(const ReadTxn& txn, const StoredPart& recorded, co
 
 }  // namespace
 
-std::string rename_warning(const std::string& rename) {
-  return rename + ", which takes over its stored values. If it means something else, go back to the previous program";
-}
-
 TableChange change_of(const detail::TableDeclaration& table, const StoredTable& stored, const SchemaNotes& notes) {
   TableChange all;
+  Misreading unexplained;
   for (const StoredPart& part : stored_parts_of(table, stored, notes)) {
     if (part.written == part.own) continue;
     const ComparedPart compared(part);
@@ -144,8 +160,18 @@ TableChange change_of(const detail::TableDeclaration& table, const StoredTable& 
     // Released programs may turn their cents into a decimal, so only a table file is refused.
     if (change.rescaled && table.is_from_file)
       all.conflict = fmt::format("{}, which would change its values. {}", *change.rescaled, advice_on_file_rows);
-    all.renames.insert(all.renames.end(), change.renames.begin(), change.renames.end());
+    for (const NewName& name : change.new_names) {
+      if (is_rename(table.name_edits, name)) {
+        all.renames.push_back(fmt::format("{} is renamed to {}", name.what, name.to));
+      } else if (!unexplained && !is_replacement(table.name_edits, name)) {
+        const bool has_edits = part.format == &stored.format && name.parent == &compared.written && !name.number;
+        unexplained = fmt::format("{}. {}", change_text(name),
+                                  has_edits ? advice_on_rows(table, stored, &notes) : advice_on_name(table, name));
+      }
+    }
   }
+  all.is_about_name = unexplained && !all.conflict;
+  if (all.is_about_name) all.conflict = unexplained;
   for (const StoredIndex& index : stored.indexes) {
     const detail::IndexDeclaration* const own = find_index(table, index.name);
     const bool is_used = own != nullptr && !own->is_dropped && index.phase != StoredIndex::Phase::removing;
@@ -175,12 +201,10 @@ Misreading misread_rows(const ReadTxn& txn, const detail::Declarations& program,
     if (known == nullptr || (needs_retyping(*table, *schema) && txn.table(name).empty())) continue;
     const TableChange change = change_of(*table, known->stored, schema->notes());
     if (change.conflict) return change.conflict;
-    for (const std::string& rename : change.renames) warnings.push_back(rename_warning(rename));
     for (const StoredPart& part : stored_parts_of(*table, known->stored, schema->notes())) {
-      if (Misreading found = misread_number(txn, part, true)) return found;
+      if (Misreading found = misread_number(txn, part, writer, true)) return found;
       if (Misreading found = misread_unrecorded(txn, part, writer)) return found;
       const ComparedPart since({*table, part.format, meaning_in(writer.meanings, part), part.own});
-      for (const std::string& rename : since.change.renames) warnings.push_back(rename_warning(rename));
       for (const auto& [number, text] : since.change.removed)
         warnings.push_back(text + ". Do not give its number to another one while a row may have it");
     }
@@ -189,17 +213,21 @@ Misreading misread_rows(const ReadTxn& txn, const detail::Declarations& program,
 }
 
 Misreading misread_timers(const ReadTxn& txn, const Commands& commands, const ProgramNotes& writer,
-                          const ProgramNotes& own, std::vector<std::string>& warnings) {
+                          const ProgramNotes& own) {
   struct Disputed {
     std::string why;
     std::optional<Shape> harmless;  ///< arguments of this shape still have their meaning
+    std::string advice = "Keep";
   };
   std::map<std::string, Disputed, std::less<>> disputed;
   for (const auto& [name, text] : own.parameters) {
     const encoding::MeaningChange change = compare_parameters(writer, own, name);
-    for (const std::string& rename : change.renames) warnings.push_back(rename_warning(rename));
     const auto& types = commands.all().at(name).rbegin()->second.types;
     if (change.reshaped && types) disputed[name] = {*change.reshaped, Shape::parse(types->shape)};
+    for (const NewName& one : change.new_names) {
+      if (is_rename(detail::Declarations::of(commands).name_edits, writer, one)) continue;
+      disputed[name] = {change_text(one), {}, advice_on_parameter(one) + ". Otherwise, keep"};
+    }
     if (change.conflict) disputed[name] = {*change.conflict, {}};
   }
   if (disputed.empty()) return std::nullopt;
@@ -212,9 +240,9 @@ Misreading misread_timers(const ReadTxn& txn, const Commands& commands, const Pr
       const std::optional<Shape>& shape = at->second.harmless;
       if (shape && shape->check(args)) continue;
       return fmt::format(
-          "{}, but a timer waits with the old ones. Keep the command as it was, and give the new one another name. Or "
+          "{}, but a timer waits with the old ones. {} the command as it was, and give the new one another name. Or "
           "start the previous program, and run `flotilla timers cancel --command {}`",
-          at->second.why, timer.command);
+          at->second.why, at->second.advice, timer.command);
     }
   }
   return std::nullopt;

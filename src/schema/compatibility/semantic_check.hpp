@@ -21,6 +21,7 @@ namespace flotilla::state {
 struct TableChange {
   bool is_any = false;                       ///< there is something new to record
   std::optional<std::string> conflict = {};  ///< why stored bytes would now mean something else
+  bool is_about_name = false;                ///< the conflict is only a new name that no edit explains
   std::vector<std::string> renames = {};
 };
 TableChange change_of(const detail::TableDeclaration& table, const StoredTable& stored, const SchemaNotes& notes);
@@ -28,15 +29,12 @@ TableChange change_of(const detail::TableDeclaration& table, const StoredTable& 
 /// Returns a message if the program lacks a recorded sequence.
 std::optional<std::string> missing_sequence(const detail::Declarations& program, const SchemaNotes& notes);
 
-/// These two return why the program must not start, and add to `warnings` what its author should know. `writer` is a
+/// These two return why the program must not start. `warnings` gets what its author should know. `writer` is a
 /// program that has run on this data. They scan the rows or the timers only if a type has changed in a way that makes
 /// it necessary.
 std::optional<std::string> misread_rows(const ReadTxn& txn, const detail::Declarations& program,
                                         const ProgramNotes& writer, std::vector<std::string>& warnings);
 std::optional<std::string> misread_timers(const ReadTxn& txn, const Commands& commands, const ProgramNotes& writer,
-                                          const ProgramNotes& own, std::vector<std::string>& warnings);
-
-/// Returns the warning to log for one of TableChange::renames.
-std::string rename_warning(const std::string& rename);
+                                          const ProgramNotes& own);
 
 }  // namespace flotilla::state

@@ -219,8 +219,9 @@ class TableStartCheck {
     const StoredSchema& schema = *stored_schema_of(txn_);
     const KnownTable& known = *schema.find(table_.name);
     known.doubt_about(*known.stored.rule(rule.name)) = true;
-    const bool is_known =
-        schema.findings().has_rule(table_.name, rule.name) || (stored_.failure && stored_.failure->name == rule.name);
+    const bool is_known = schema.findings().has_rule(table_.name, rule.name) ||
+                          (stored_.failure && stored_.failure->name == rule.name) ||
+                          stored_.failure_of(StepKind::recheck, rule.name) != nullptr;
     if (!tolerates(is_known, is_in_rows)) return found->append(edited_rule_advice);
     tolerated_.warnings.push_back(*found + ". DB::migrate() applies the rule again");
     return std::nullopt;

@@ -51,7 +51,7 @@ struct Comparison {
     return std::nullopt;
   }
 
-  /// Fields are matched by position, so one may be renamed unless its name is stored. None may move or go, and only a
+  /// Fields are matched by position, and semantic_check.hpp judges a new name unless the names are stored. None may move or go, and only a
   /// structure in a row may get new ones, which must be optional.
   Problem fields(const TypeTree& stored, const TypeTree& own, const std::string& path) const {
     const auto position_in = [](const TypeTree& type, const std::string& name) {
@@ -202,12 +202,16 @@ Problem incompatibility_of_format(const detail::TableDeclaration& table, const d
                                   const StoredTable& stored, const SchemaNotes* notes) {
   const Comparison rows{fmt::format("the rows of {}", table.name)};
   if (!rows.texts(stored.format.row_type, format.row_type, {})) return std::nullopt;
-  const auto fits = [&](const TypeTree& old, const TypeTree& own) { return !rows.types(old, own); };
-  return rows.texts(stored.format.row_type, format.row_type,
-                    advice_on_edits(table, format, stored, stored_meaning(table.name, stored.format, notes), fits));
+  return rows.texts(stored.format.row_type, format.row_type, advice_on_rows(table, stored, notes));
 }
 
 }  // namespace
+
+std::string advice_on_rows(const detail::TableDeclaration& table, const StoredTable& stored, const SchemaNotes* notes) {
+  const auto fits = [](const TypeTree& old, const TypeTree& own) { return !Comparison().types(old, own); };
+  return advice_on_edits(table, *find_format(table, stored.format.layout), stored,
+                         stored_meaning(table.name, stored.format, notes), fits);
+}
 
 Problem incompatibility_of_rows(std::string_view table, std::string_view stored, std::string_view own) {
   return Comparison{fmt::format("the rows of {}", table)}.texts(stored, own, advice_on_layouts);

@@ -32,6 +32,9 @@ std::optional<std::string> incompatibility_of(const detail::TableDeclaration& ta
 std::optional<std::string> incompatibility_of(const detail::Declarations& program, std::string_view name,
                                               const StoredTable& stored, const SchemaNotes* notes = nullptr);
 
+/// Says which edits would explain how the rows differ. Requires: the table declares the stored layout.
+std::string advice_on_rows(const detail::TableDeclaration& table, const StoredTable& stored, const SchemaNotes* notes);
+
 /// Checks all tables but those that get new types (retyping.hpp). `schema` may be nullptr. Error: version_unsupported.
 [[nodiscard]] Result<void> check_compatible(const detail::Declarations& program, const StoredSchema* schema,
                                             const TableNames& retyped);

@@ -12,6 +12,7 @@
 #include "schema/compatibility/rule_check.hpp"
 #include "schema/compatibility/type_check.hpp"
 #include "schema/declared/declared.hpp"
+#include "schema/declared/duplicates.hpp"
 #include "schema/declared/schema_access.hpp"
 #include "state/rows/rows.hpp"
 #include "state/txn/database.hpp"
@@ -76,6 +77,8 @@ class IndexCheck {
   Difference check_row(std::string_view key, std::string_view row) {
     for (const auto& [entry, value] : entries_of(key, row)) {
       if (pairs_.contains(entry, value) || (waiting_ && waiting_->contains(entry))) continue;
+      if (index_.may_have_duplicates() && Duplicates(rows_, index_table(name_, index_.name)).contains({entry, value}))
+        continue;
       return difference("lacks a key that this program computes for", key);
     }
     return std::nullopt;

@@ -1,1 +1,1 @@
-schema_sources += files('declared.cpp', 'rule_keys.cpp', 'schema_access.cpp')
+schema_sources += files('declared.cpp', 'duplicates.cpp', 'rule_keys.cpp', 'schema_access.cpp')

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <thread>
-#include <tuple>
 #include <utility>
 
 #include <fmt/format.h>
+
+#include "schema/migration/plan.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -41,24 +43,24 @@ class MigrationDriver {
       const auto status = database_.status();
       if (status && status->fault)
         return fail(Errc::stopped, "this member stopped: " + status->fault->message(), *status->fault);
-      const bool is_idle = status && status->steps.empty();
+      const auto is_stuck = [this](const Status::Step& step) { return stuck_.contains(name_of(step)); };
+      const Status::Step* const step = status ? next_step(status->steps, !failure_, is_stuck) : nullptr;
+      const bool is_idle = status && step == nullptr;
+      if (is_idle && failure_) return fail(*failure_);
       if (is_idle && rebuilt_ == options_.rebuild.size()) return {};
-      if (status && (is_idle || is_new(status->steps.front()))) pause = poll_min;
-      const Result<bool> began = is_idle  ? rebuild_next()
-                                 : status ? drive_step(status->steps.front())
-                                          : fail(status.error());
+      if (status && (is_idle || is_new(*step))) pause = poll_min;
+      const Result<bool> began = is_idle ? rebuild_next() : status ? drive_step(*step) : fail(status.error());
       if (began) failing_since_.reset();
       if (!began && !failing_since_) failing_since_ = database_.now();
-      if (!began && database_.now() - *failing_since_ >= retry_period_for(began.error())) return fail(began.error());
-      if (left() <= Span(0)) return fail(timeout(began ? "" : ": " + began.error().message()));
+      if (!began && database_.now() - *failing_since_ >= retry_period_for(began.error()))
+        return fail(failure_.value_or(began.error()));
+      if (left() <= Span(0)) return fail(failure_.value_or(timeout(began ? "" : ": " + began.error().message())));
       if (!began || !*began) database_.pause(std::min(pause, left()));
     }
   }
 
  private:
-  bool is_new(const Status::Step& step) const {
-    return std::tie(step.kind, step.table, step.name) != std::tie(seen_.kind, seen_.table, seen_.name);
-  }
+  bool is_new(const Status::Step& step) const { return name_of(step) != name_of(seen_); }
   Span left() const {
     constexpr std::chrono::milliseconds longest = std::chrono::hours(24 * 365);
     return std::min(options_.timeout.value_or(longest), longest) - (database_.now() - begun_);
@@ -85,7 +87,11 @@ class MigrationDriver {
     using enum Status::Step::State;
     if (is_new(step)) has_begun_ = false;
     if (std::exchange(seen_, step) != step) progressed_ = database_.now();
-    if (step.state == failed && has_begun_) return fail(Errc::command_failed, step.failure);
+    // After a failure, a step that does not begin needs the one that has failed.
+    if (has_begun_ && (step.state == failed || (step.state == pending && failure_))) {
+      if (!failure_) failure_.emplace(Errc::command_failed, step.failure);
+      return stuck_.insert(name_of(step)).second;
+    }
     if (step.state == running && options_.progress && database_.now() - reported_ >= report_interval) {
       reported_ = database_.now();
       options_.progress(step);
@@ -105,8 +111,10 @@ class MigrationDriver {
   Span progressed_ = begun_;
   Span reported_ = begun_;
   std::optional<Span> failing_since_;
+  std::optional<Error> failure_;  ///< of the first step that has failed
+  std::set<StepName> stuck_;
   std::size_t rebuilt_ = 0;  ///< how many of the indexes in the options have had their step begun
-  Status::Step seen_;        ///< the first step in the last status
+  Status::Step seen_;        ///< the next step in the last status
   bool has_begun_ = false;   ///< this migration has begun seen_
 };
 

@@ -1,2 +1,2 @@
-schema_sources += files('driver.cpp', 'findings.cpp', 'migration_batch.cpp', 'move.cpp', 'plan.cpp', 'rule_steps.cpp',
+schema_sources += files('driver.cpp', 'findings.cpp', 'migration_batch.cpp', 'move.cpp', 'offenders.cpp', 'plan.cpp', 'rule_steps.cpp',
   'step_setup.cpp', 'steps.cpp', 'throttle.cpp')

@@ -13,17 +13,17 @@
 #include "base/assert.hpp"
 #include "base/log_sink.hpp"
 #include "commands/declarations.hpp"
-#include "encoding/type_tree.hpp"
 #include "schema/compatibility/rollout.hpp"
 #include "schema/declared/declared.hpp"
+#include "schema/declared/duplicates.hpp"
 #include "schema/declared/schema_access.hpp"
 #include "schema/migration/move.hpp"
+#include "schema/migration/offenders.hpp"
 #include "schema/migration/rule_steps.hpp"
 #include "schema/tables/sorted_build.hpp"
 #include "schema/tables/table_copy.hpp"
 #include "state/txn/table_access.hpp"
 #include "state/values/row_errors.hpp"
-#include "state/values/shape.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -120,18 +120,28 @@ class MigrationBatch {
 
   /// The step `record` checks that the existing rows have the declared types.
   void check_rows() {
-    const TypeTree key_type = TypeTree::parse(table_.key_type).value();
-    const TypeTree row_type = TypeTree::parse(table_.format.row_type).value();
-    const Shape shape = Shape::parse(row_type.shape()).value();
+    const AdoptionCheck check(name_, table_);
+    Offenders misfits = earlier_offenders();
     const bool is_done = scan([&](std::string_view key, std::string_view row) {
-      if (!key_type.value_of_key(key)) return fail_at(key, "has a key of another type than the declared one");
-      if (row_type.kind == "bytes") return;
-      if (detail::take_tag(row) != detail::tag_of_layout(table_.format.layout))
-        return fail_at(key, "is stored in a layout that the program does not declare");
-      if (const auto problem = shape.problem_of(row)) fail_at(key, "is not of the declared type: " + *problem);
+      check.add_row(key, row, misfits);
+      if (misfits.count > 0 && !running_rules().lists_offenders) note_failure(misfits.first);
     });
+    if (is_done && misfits.count > 0) note_failure(check.failure_text(misfits));
+    if (running_rules().lists_offenders && misfits.count > 0) keep_offenders(misfits);
     if (table_.failure) table_ = StoredTable{.failure = table_.failure};
     if (is_done) table_.step.reset();
+  }
+
+  /// These two carry the offenders that a step has found from one batch to the next.
+  Offenders earlier_offenders() const {
+    if (step_.next.empty() || !running_schema()->findings().offenders.contains(name_)) return {};
+    return running_schema()->findings().offenders.at(name_);
+  }
+  void keep_offenders(const Offenders& offenders) const {
+    change_findings([&](LoggedFindings& all) {
+      all.offenders.erase(name_);
+      if (offenders.count > 0 && !table_.failure) all.offenders.emplace(name_, offenders);
+    });
   }
 
   /// Converts the next rows to the new layout, and compares each with `indexes`. A row that is already in that layout
@@ -172,8 +182,7 @@ class MigrationBatch {
   /// Applies a check or a reference to the next rows. The step fails only after the last row, with the number of those
   /// that break the rule. Returns whether it has reached the end of the table.
   bool count_offenders() {
-    const auto& earlier = running_schema()->findings().offenders;
-    Offenders offenders = step_.next.empty() || !earlier.contains(name_) ? Offenders() : earlier.at(name_);
+    Offenders offenders = earlier_offenders();
     const bool is_done = scan([&](std::string_view key, std::string_view row) {
       call_user_function(key, "cannot be checked", [&] {
         auto broken = apply_rules(txn_, name_, table_, key, row);
@@ -189,10 +198,7 @@ class MigrationBatch {
                        ? offenders.first + ". No other row breaks that rule"
                        : fmt::format("{}. In all, {} rows break that rule", offenders.first, offenders.count));
     }
-    change_findings([&](LoggedFindings& all) {
-      all.offenders.erase(name_);
-      if (offenders.count > 0 && !table_.failure) all.offenders.emplace(name_, offenders);
-    });
+    keep_offenders(offenders);
     return is_done;
   }
 
@@ -308,12 +314,20 @@ class MigrationBatch {
       spend(keys.size() - std::min<std::size_t>(keys.size(), 1));
       for (const Bytes& one : keys) {
         std::tie(entry, value) = index_entry(is_unique, std::move(entry.assign(one)), key);  // keeps its memory
-        entries.add(entry, value);
-        if (entry.size() > key_bytes_max)
+        if (entry.size() <= key_bytes_max) {
+          entries.add(entry, value);
+        } else if (!(is_unique && set_aside({entry, value}))) {
           note_failure(long_entry_error(name_, step_.name, text_of(key), entry.size()).what());
+        }
       }
     });
   }
+  /// Keeps an entry of a unique index that the index cannot have. Returns false if the step must fail instead.
+  bool set_aside(KeyValue entry) {
+    if (!running_rules().lists_offenders || !Duplicates::make_room(txn_)) return false;
+    return duplicates().add(entry), true;
+  }
+  Duplicates duplicates() const { return {txn_.table(name_), index_table(name_, step_.name)}; }
   void note_duplicate(std::string_view other, std::string_view key) {
     note_failure(duplicate_error(name_, step_.name, text_of(key), text_of(other)).what());
   }
@@ -328,7 +342,11 @@ class MigrationBatch {
       if (table_.failure) break;
       if (std::exchange(last, entry.pair()) == entry.pair()) continue;
       const auto other = is_unique ? index.get(entry.key()) : std::nullopt;
-      other ? note_duplicate(*other, entry.value()) : void(index.put(entry.key(), entry.value()));
+      if (!other) {
+        index.put(entry.key(), entry.value());
+      } else if (const Bytes holder(*other); !set_aside(entry.pair())) {
+        note_duplicate(holder, entry.value());
+      }
     }
     return is_done;
   }
@@ -348,6 +366,15 @@ class MigrationBatch {
       if (read_entries(is_unique, entries)) step_.next.assign(key_bytes_max + 1, '\xff');
       if (!table_.failure) conflict = build.collect(entries);
     }
+    if (conflict && running_rules().lists_offenders) {
+      // Sorted runs cannot hold a key twice, so the build begins again without them.
+      build.end();
+      index.clear();
+      duplicates().clear();
+      step_.next.clear();
+      step_.rows_done = 0;
+      return false;
+    }
     if (conflict) note_duplicate(conflict->first, conflict->second);
     const bool is_done = has_read_all && build.waiting().empty();
     if (is_done) step_.rows_done = step_.rows_total;
@@ -359,7 +386,9 @@ class MigrationBatch {
     StoredIndex& stored = *std::ranges::find(table_.indexes, step_.name, &StoredIndex::name);
     WriteTable index = table_for_step(txn_, index_table(name_, step_.name));
     const bool sorts = running_schema()->notes().sorts(name_, step_.name);
-    const bool is_done = sorts ? sort_entries(index, stored.is_unique) : insert_entries(index, stored.is_unique);
+    const bool is_done = stored.phase == StoredIndex::Phase::unproven ? true
+                         : sorts                                      ? sort_entries(index, stored.is_unique)
+                                                                      : insert_entries(index, stored.is_unique);
     // A build that has ended, in either way, has released the scratch table.
     FLOTILLA_ASSERT(!(is_done || table_.failure) || !running_schema()->notes().sorts(name_, step_.name));
     if (table_.failure) {
@@ -368,15 +397,19 @@ class MigrationBatch {
       step_.rows_done = 0;
       step_.rows_total = index.size();
     } else if (is_done) {
-      stored.phase = StoredIndex::Phase::ready;
+      const auto list = stored.is_unique ? list_of_duplicates(txn_, name_, table_, step_.name) : std::nullopt;
+      stored.phase = list ? StoredIndex::Phase::unproven : StoredIndex::Phase::ready;
       step_.phase = RunningStep::Phase::complete;
+      if (!list) return;
+      note_failure(*list);
+      table_.step.reset();
     }
   }
 
-  /// Removes as many pairs as the budget allows. Returns whether the table is empty now.
-  bool remove_pairs(std::string_view name) {
+  /// Removes as many pairs with this prefix as the budget allows. Returns whether none is left.
+  bool remove_pairs(std::string_view name, std::string_view prefix = {}) {
     WriteTable table = table_for_step(txn_, name);
-    for (const auto [key, value] : table.all()) {
+    for (const auto [key, value] : table.prefix(prefix)) {
       if (budget_ == 0) return false;
       spend(1 + value.size() / bytes_per_row);
       table.kind() == TableKind::plain ? table.remove(key) : table.remove(key, value);
@@ -391,6 +424,7 @@ class MigrationBatch {
     if (running_schema()->notes().sorts(name_, index)) SortedBuild(txn_.table(name)).end();
     if (running_schema()->has_runs(name))
       table_for_step(txn_, name).clear();  // each single removal would search all runs
+    if (table_.index(index)->is_unique && !remove_pairs(duplicates_table, Duplicates::prefix_of(name))) return false;
     if (!remove_pairs(name)) return false;
     store_table(name, {.phase = StoredTable::Phase::dropped});
     change_findings([&](LoggedFindings& all) { all.indexes.erase({name_, index}); });

@@ -10,6 +10,7 @@
 //
 //   Step              A write before the position    A write at or after it      If a row fails the step
 //   index             updates the index              leaves the index alone      the index is removed
+//   unique index      updates the index              leaves the index alone      it still judges new writes
 //   total             updates the total              leaves the total alone      a new total is removed
 //   move              goes to both tables            goes to the old table       the copy is removed
 //   layout            uses the new layout            uses the new layout         both layouts stay readable
@@ -19,6 +20,8 @@
 // A step begins in the phase `working`. After its last row it is `complete` for one more entry, and then ends. A step
 // that only records types or drops something ends without that phase. A step that fails ends at once and leaves a
 // FailedStep, except that a failed index build is first `undoing` until further batches have removed its pairs.
+//
+// A write that would give a row a new key in a unique index is held back until the last batch (tables/unenforced.hpp).
 //
 // Invariants:
 // - A table has at most one step. Only a drop replaces a step that has not ended.

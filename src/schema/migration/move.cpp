@@ -9,6 +9,7 @@
 #include "commands/declarations.hpp"
 #include "flotilla/model/origin.hpp"
 #include "schema/declared/declared.hpp"
+#include "schema/declared/duplicates.hpp"
 #include "schema/declared/schema_access.hpp"
 #include "schema/migration/findings.hpp"
 #include "schema/migration/rule_steps.hpp"
@@ -26,6 +27,7 @@ void discard(WriteTxn& txn, const std::string& name, StoredTable table) {
   table_for_step(txn, name).clear();
   for (const StoredIndex& index : table.indexes) {
     table_for_step(txn, index_table(name, index.name)).clear();
+    if (index.may_have_duplicates()) Duplicates(txn.table(name), index_table(name, index.name)).clear();
     store_table(index_table(name, index.name), {.phase = StoredTable::Phase::dropped});
   }
 }

@@ -1,6 +1,7 @@
 #include "schema/migration/plan.hpp"
 
 #include <algorithm>
+#include <set>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -63,7 +64,8 @@ class Plan {
       if (index.is_dropped) continue;
       if (built != nullptr && !awaits_move(table) && needs_rebuild(table.name, *built))
         add(StepKind::rebuild, table.name, index.name);
-      if (built == nullptr || built->phase == StoredIndex::Phase::removing)
+      if (built == nullptr || built->phase == StoredIndex::Phase::removing ||
+          built->phase == StoredIndex::Phase::unproven)
         add(StepKind::index, table.name, index.name);
     }
   }
@@ -94,7 +96,7 @@ class Plan {
             truncations_in(*catalog_.schema, awaits_move(table) ? table.was->name : table.name, format->layout);
         notes.insert(notes.end(), cut.begin(), cut.end());
       }
-      add(StepKind::layout, table.name, table.formats[at].layout, fmt::format("{}", fmt::join(notes, "; ")));
+      add(StepKind::layout, table.name, table.formats[at].layout, fmt::format("{}", fmt::join(notes, "; ")), is_late);
     }
   }
 
@@ -105,8 +107,7 @@ class Plan {
     for (const auto& rule : table.rules) {
       const StoredRule* const added = stored == nullptr ? nullptr : stored->rule(rule.name);
       if (added == nullptr) continue;
-      const bool has_failed =
-          stored->failure && stored->failure->kind == StepKind::recheck && stored->failure->name == rule.name;
+      const bool has_failed = stored->failure_of(StepKind::recheck, rule.name) != nullptr;
       const bool is_wrong = has_failed || added->phase == StoredRule::Phase::spoiled ||
                             catalog_.schema->find(table.name)->doubt_about(*added) ||
                             catalog_.schema->findings().has_rule(table.name, rule.name);
@@ -161,11 +162,11 @@ class Plan {
   }
   bool needs_rebuild(const std::string& table, const StoredIndex& index) const {
     const KnownTable& known = *catalog_.schema->find(table);
+    if (index.phase == StoredIndex::Phase::unproven) return known.doubt_about(index);
     if (index.phase != StoredIndex::Phase::ready)
       return !known.stored.step;  // a running step may still finish or remove it
-    const auto& failure = known.stored.failure;
     if (catalog_.schema->findings().has_index(table, index.name)) return true;
-    return known.doubt_about(index) || (failure && failure->kind == StepKind::rebuild && failure->name == index.name);
+    return known.doubt_about(index) || known.stored.failure_of(StepKind::rebuild, index.name) != nullptr;
   }
   void add_record(const detail::TableDeclaration& table) {
     const StoredTable* const stored = recorded(table);
@@ -177,13 +178,18 @@ class Plan {
         (records_meanings_ && change.is_any))
       add(StepKind::record, table.name, {}, fmt::format("{}", fmt::join(change.renames, "; ")));
   }
-  void add(StepKind kind, const std::string& table, const std::string& name, std::string note = {}) {
-    Status::Step step{.kind = kind, .table = table, .name = name, .note = std::move(note)};
+  void add(StepKind kind, const std::string& table, const std::string& name, std::string note = {},
+           bool discards = false) {
+    Status::Step step{.kind = kind,
+                      .table = table,
+                      .name = name,
+                      .note = std::move(note),
+                      .is_destructive = discards || only_removes(kind)};
     if (const StoredTable* const stored = stored_in(catalog_, table)) {
       if (stored->step && stored->step->kind == kind && stored->step->name == name) return;
-      if (stored->failure && stored->failure->kind == kind && stored->failure->name == name) {
+      if (const FailedStep* const failure = stored->failure_of(kind, name)) {
         step.state = Status::Step::State::failed;
-        step.failure = stored->failure->message;
+        step.failure = failure->message;
       }
     }
     // A drop replaces an earlier step that works on the same thing, because that need not be finished first.
@@ -207,6 +213,28 @@ class Plan {
 
 }  // namespace
 
+bool only_removes(StepKind kind) {
+  return kind == StepKind::drop_index || kind == StepKind::drop_table || kind == StepKind::drop_rule;
+}
+
+const Status::Step* next_step(const std::vector<Status::Step>& steps, bool may_destroy,
+                              const std::function<bool(const Status::Step&)>& is_stuck) {
+  std::set<std::string_view> blocked_tables;
+  bool keeps_rule = false;  // which may be in the way of a move
+  for (const Status::Step& step : steps) {
+    if (step.state == Status::Step::State::running) return &step;
+    const bool waits = blocked_tables.contains(step.table) || (step.is_destructive && !may_destroy) ||
+                       (step.kind == StepKind::move && keeps_rule);
+    if (!waits && !is_stuck(step)) return &step;
+    may_destroy = false;
+    keeps_rule = keeps_rule || step.kind == StepKind::drop_rule;
+    if (step.kind == StepKind::move) blocked_tables.insert(step.name);
+    if (step.kind == StepKind::move || step.kind == StepKind::record || step.kind == StepKind::layout)
+      blocked_tables.insert(step.table);
+  }
+  return nullptr;
+}
+
 std::vector<Status::Step> plan_steps(const detail::Declarations& program, const Catalog& catalog,
                                      bool records_meanings) {
   Plan plan(catalog, records_meanings);
@@ -226,7 +254,7 @@ std::vector<Status::Step> plan_steps(const detail::Declarations& program, const 
       plan.add_changes(*table);
     }
   }
-  if (!program.tables.empty()) plan.add_sequences(program);
+  if (program.has_schema()) plan.add_sequences(program);
   for (const StepKind kind : {StepKind::rule, StepKind::drop_rule}) {
     for (const auto& [name, table] : program.tables) plan.add_rules(*table, kind);
   }

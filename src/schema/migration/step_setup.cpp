@@ -44,7 +44,7 @@ class StepSetup {
           request_.kind == StepKind::drop_rule && applies_rule(step.kind) && step.name == request_.name;
       if (!drops_it && !drops_rule && request_.kind != StepKind::drop_table) return false;
     }
-    table_.failure.reset();
+    set_failure_aside();
     const bool is_recorded = table_.phase == StoredTable::Phase::recorded;
     switch (request_.kind) {
       case StepKind::record: return is_recorded ? describe_again() : record();
@@ -67,6 +67,19 @@ class StepSetup {
   }
 
  private:
+  /// The other steps of a table go on after one has failed, and its failure must not be forgotten by that.
+  void set_failure_aside() {
+    std::vector<FailedStep> all = std::exchange(table_.earlier_failures, {}).value_or(std::vector<FailedStep>());
+    if (auto last = std::exchange(table_.failure, {}); last && running_rules().lists_offenders) all.push_back(*last);
+    const bool drops = request_.kind == StepKind::drop_index || request_.kind == StepKind::drop_rule;
+    std::erase_if(
+        all, [&](const FailedStep& one) { return one.name == request_.name && (drops || one.kind == request_.kind); });
+    if (!all.empty()) table_.earlier_failures = std::move(all);
+  }
+  /// An unproven index cannot be compared with its rows, so a step that would do that removes it instead.
+  void retire_if_unproven(const StoredIndex& index) {
+    if (index.phase == StoredIndex::Phase::unproven) table_.retire(index.name);
+  }
   bool start(std::uint64_t rows) {
     FLOTILLA_ASSERT(!table_.step || request_.kind == StepKind::drop_index || request_.kind == StepKind::drop_table);
     table_.step = RunningStep{.kind = request_.kind, .name = request_.name, .rows_total = rows};
@@ -154,11 +167,13 @@ class StepSetup {
     }
     for (const StoredIndex& index : table_.indexes) {
       if (details_ != nullptr) notes_.comparisons[request_.table].indexes.push_back(index.name);
+      retire_if_unproven(index);
     }
     return start(size_of(request_.table));
   }
   bool rebuild() {
     if (table_.index(request_.name) == nullptr) return false;
+    retire_if_unproven(*table_.index(request_.name));
     notes_.comparisons[request_.table] = {{request_.name}};
     return start(size_of(request_.table));
   }
@@ -172,6 +187,7 @@ class StepSetup {
     }
     StoredTable copy = table_;
     copy.key_type = request_.key_type;
+    copy.earlier_failures.reset();
     std::erase_if(copy.indexes, [](const StoredIndex& index) { return index.phase != StoredIndex::Phase::ready; });
     std::vector<std::string> names{request_.name};
     for (const StoredIndex& index : copy.indexes) names.push_back(index_table(request_.name, index.name));
@@ -190,7 +206,8 @@ class StepSetup {
     return start(size_of(request_.table));
   }
   Result<bool> index() {
-    if (table_.index(request_.name) != nullptr) return false;
+    if (const StoredIndex* const built = table_.index(request_.name))
+      return built->phase == StoredIndex::Phase::unproven && start(0);
     const std::string name = index_table(request_.table, request_.name);
     if (size_of(name) > 0)
       return fail(Errc::command_failed, fmt::format("a table is named {}; give the index another name", name));

@@ -44,10 +44,6 @@ bool writes_runs(const std::string& name, const StoredTable& table) {
   return table.index(table.step->name)->is_log_structured || running_schema()->notes().sorts(name, table.step->name);
 }
 
-bool only_removes(StepKind kind) {
-  return kind == StepKind::drop_index || kind == StepKind::drop_table || kind == StepKind::drop_rule;
-}
-
 /// Stores the table, and starts the timer for the next batch unless the step has ended. A batch that adds no data uses
 /// the removal command, which a full database still accepts.
 void store_and_schedule(WriteTxn& txn, StoredTable table, Throttle throttle) {
@@ -81,10 +77,7 @@ Result<Bytes> begin_step(WriteTxn& txn, const StepRequest& request, const StepDe
   if (table.is_moving()) stop_if(incompatibility_of(running_program(), request.name, stored_table(request.name)));
   if (const auto* const declared = details == nullptr ? nullptr : find_table(running_program(), request.table)) {
     const TableChange change = change_of(*declared, table, stored_notes());
-    stop_if(change.conflict);
-    // A member that was behind did not see the old names when it started, so it has not warned yet.
-    for (const std::string& rename : change.renames)
-      log_line(*detail::running_command.state->program().log_sink, LogLevel::warning, "{}", rename_warning(rename));
+    if (!change.is_about_name || running_rules().needs_name_edits) stop_if(change.conflict);
   }
   const std::uint64_t index = txn.index().value;
   const bool is_new = table.step && std::exchange(table.step->begun_by, index) == 0;
@@ -96,7 +89,7 @@ Result<Bytes> begin_step(WriteTxn& txn, const StepRequest& request, const StepDe
   throttle.begin();
   // Sorting pays only if the index needs more than one batch.
   if (is_new && details != nullptr && request.kind == StepKind::index && !details->is_log_structured &&
-      table.step->rows_total > throttle.rows)
+      table.step->rows_total > throttle.rows && table.index(request.name)->phase == StoredIndex::Phase::building)
     SortedBuild::begin(txn, request.table, request.name);
   if ((details != nullptr && details->is_adaptive) || running_rules().adaptive_number == request.rows_per_second)
     throttle.adaptation = Adaptation();
@@ -245,6 +238,23 @@ Result<void> check_drop(const Commands& commands, const Status::Step& drop) {
   return {};
 }
 
+/// Fails if the whole migration would need more names than are left, so that it does not use them up in vain.
+Result<void> check_names(const detail::Declarations& program, const Catalog& catalog) {
+  const auto is_new = [&](const std::string& name) { return !catalog.contains(name); };
+  const auto count = static_cast<std::size_t>(std::ranges::count_if(names_needed_by(program), is_new));
+  if (catalog.size() + count <= tables_max) return {};
+  return fail(
+      Errc::command_failed,
+      fmt::format("no step was begun, because the migration needs {} new names of tables, indexes and totals, but "
+                  "the database has used {} of its {}. Declare fewer",
+                  count, catalog.size(), tables_max));
+}
+
+void add_schema_commands(Commands& commands) {
+  commands.add(std::string(schema_command), 1, run_schema_command);
+  commands.add_removing(std::string(schema_removal_command), run_schema_command);
+}
+
 }  // namespace
 
 StepCall step_call(const Status::Step& step, model::Pace pace) {
@@ -279,6 +289,9 @@ Result<StepCall> complete_step_call(const Commands& commands, const Catalog& cat
         stored != nullptr && stored->step && stored->step->kind == request.kind && stored->step->name == request.name;
     if (!runs) return fail(Errc::unknown_command, "the program of this member does not declare that step");
     request.only_continues = true;
+  }
+  if (!request.only_continues && !only_removes(request.kind)) {
+    if (auto room = check_names(program, catalog); !room) return fail(room.error());
   }
   // Before a step discards anything, all planned drops are checked, so that the migration is not refused halfway.
   const bool is_layout = !request.only_continues && request.kind == StepKind::layout;
@@ -324,6 +337,10 @@ std::optional<std::string_view> program_of_step(std::span<const std::string_view
 void flotilla::detail::TableDeclaration::add_to(Commands& commands) && {
   if (was) add_table(Declarations::to_change(commands), std::make_shared<const TableDeclaration>(origin_of(*this)));
   add_table(Declarations::to_change(commands), std::make_shared<const TableDeclaration>(std::move(*this)));
-  commands.add(std::string(schema_command), 1, state::run_schema_command);
-  commands.add_removing(std::string(schema_removal_command), state::run_schema_command);
+  state::add_schema_commands(commands);
+}
+
+void flotilla::detail::SequenceDeclaration::add_to(Commands& commands) const {
+  Declarations::to_change(commands).sequences[std::string(name)] = is_dropped;
+  state::add_schema_commands(commands);
 }

@@ -11,6 +11,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "engine/lmdb/catalog.hpp"
@@ -28,6 +29,11 @@ struct StepCall {
   std::vector<std::string> args;
 };
 StepCall step_call(const Status::Step& step, model::Pace pace);
+/// Tells a step from all others, whatever its state.
+using StepName = std::tuple<Status::Step::Kind, std::string, std::string>;
+inline StepName name_of(const Status::Step& step) {
+  return {step.kind, step.table, step.name};
+}
 /// The result of such a call if it has begun nothing, because its table has another step.
 inline constexpr std::string_view table_is_busy = "busy";
 /// Returns the call that a leader appends to take an index out of use.

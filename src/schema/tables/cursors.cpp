@@ -85,27 +85,48 @@ class FormerTable {
 
 }  // namespace
 
-Bytes OpenTable::cursor_of(std::string_view key, std::string_view index, const Range& range) const {
+Bytes OpenTable::cursor_of(std::string_view key, const Listing& listing) const {
   if (takes_plain_keys(rows_) || !is_recorded()) return Bytes(key);
   // People pass the cursors of text keys on as text. After a change of the keys, a plain key would be ambiguous.
-  if (index.empty() && known().stored.key_type == "text" && !FormerTable(*this).had_other_keys()) return Bytes(key);
-  return encoding::PageCursors(name_, index, Ranges::is_backward(range)).cursor_of(key);
+  if (listing.index.empty() && known().stored.key_type == "text" && !FormerTable(*this).had_other_keys())
+    return Bytes(key);
+  return encoding::PageCursors(name_, listing.index, Ranges::is_backward(listing.range))
+      .cursor_of(key, rules_in_force().checks_selections ? std::optional(listing.prefix) : std::nullopt);
 }
 
-Bytes OpenTable::key_of_cursor(std::string_view cursor, std::string_view index, const Range& range) const {
+Bytes OpenTable::key_of_cursor(std::string_view cursor, const Listing& listing) const {
   if (takes_plain_keys(rows_)) return Bytes(cursor);
-  const encoding::PageCursors cursors(name_, index, Ranges::is_backward(range));
+  const std::string_view index = listing.index;
+  const bool is_backward = Ranges::is_backward(listing.range);
+  const encoding::PageCursors cursors(name_, index, is_backward);
+  const auto within_selection = [&](const Bytes& key) {
+    const bool is_foreign = !key.starts_with(listing.prefix) || cursors.has_other_prefix(cursor, listing.prefix) ||
+                            Ranges::ends_before(listing.range, key);
+    if (is_foreign && rules_in_force().checks_selections)
+      throw model::Rejected::without_data(Errc::invalid_argument, cursors.refusal_of_selection());
+    return key;
+  };
   const std::optional<Bytes> key = cursors.key_of(cursor);
-  if (key && (*key != cursor || !is_recorded())) return *key;
+  if (key && (*key != cursor || !is_recorded())) return within_selection(*key);
   if (is_recorded()) {
     const bool is_damaged =
         (!index.empty() || known().stored.key_type != "text") && encoding::PageCursors::was_converted_to_text(cursor);
-    if (auto moved = FormerTable(*this).key_of(cursor, known().stored, index, Ranges::is_backward(range)))
-      return *moved;
+    if (auto moved = FormerTable(*this).key_of(cursor, known().stored, index, is_backward))
+      return within_selection(*moved);
     // A plain key comes from an earlier release or a table with text keys. It must have the type of the keys.
-    if (key && !is_damaged && is_key_of(known().stored, index, cursor)) return *key;
+    if (key && !is_damaged && is_key_of(known().stored, index, cursor)) return within_selection(*key);
   }
   throw model::Rejected::without_data(Errc::invalid_argument, cursors.refusal());
+}
+
+void check_bound(std::string_view table, std::string_view prefix, const KeyStart& bound) {
+  // An empty text is the usual way to say "from the beginning".
+  if (bound.bytes.empty() || bound.bytes.starts_with(prefix) || !rules_in_force().checks_selections) return;
+  throw model::Rejected::without_data(
+      Errc::invalid_argument,
+      fmt::format("a bound on {} lies outside its selection. A bound begins with the first part of the key, also after "
+                  "prefix() or by(). Repeat their parts, as in prefix(file).above(file, last)",
+                  table));
 }
 
 Bytes cursor_from_caller(std::string_view next) {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <chrono>
 #include <iterator>
 #include <new>
 #include <stdexcept>
@@ -10,12 +9,12 @@
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
-#include "base/log_sink.hpp"
 #include "commands/declarations.hpp"
 #include "schema/compatibility/retyping.hpp"
 #include "schema/compatibility/rollout.hpp"
 #include "schema/compatibility/type_check.hpp"
 #include "schema/declared/declared.hpp"
+#include "schema/declared/duplicates.hpp"
 #include "schema/tables/rule_writes.hpp"
 #include "schema/tables/sorted_build.hpp"
 #include "schema/tables/table_copy.hpp"
@@ -61,6 +60,21 @@ void require_free(const OpenTable& table, const StoredTable& stored, std::size_t
   if (!other) return;
   throw state::duplicate_error(table.name(), stored.indexes[at].name, state::key_text(stored.key_type, entry.second),
                                state::key_text(stored.key_type, *other));
+}
+
+/// Removes an entry from the index, or from where it waits. Returns false if it is nowhere.
+bool remove_entry(const OpenTable& table, const StoredIndex& stored, std::string_view name, WriteTable index,
+                  KeyValue entry) {
+  const bool was_stored = key_fits(entry.first) && index.remove(entry.first, entry.second);
+  if (stored.may_have_duplicates() &&
+      TableAccess::state_of(index).catalog().schema->find(state::duplicates_table) != nullptr) {
+    const state::Duplicates duplicates(index, name);
+    if (was_stored) duplicates.fill(index, entry.first);
+    if (!was_stored && duplicates.remove(entry)) return true;
+  }
+  if (was_stored) return true;
+  auto build = build_of(table, stored);
+  return build && build->remove(entry.first, entry.second);
 }
 
 void sort_distinct(IndexKeys& keys) {
@@ -187,6 +201,11 @@ IndexKeys OpenTable::search_keys(std::string_view key) const {
     };
     search(TableAccess::beside(rows_, known_->index_tables[at]));
     if (const auto build = build_of(*this, index)) search(build->waiting());
+    if (!index.may_have_duplicates()) continue;
+    for (const KeyValue pair : state::Duplicates(rows_, known_->index_tables[at]).all()) {
+      if (auto entry = state::Duplicates::entry_of(pair.second); entry.second == key)
+        keys.emplace_back(at, std::move(entry.first));
+    }
   }
   if (stored.rule_list) keys.emplace_back(unknown_rule_keys_position, Bytes());
   return keys;
@@ -195,7 +214,7 @@ IndexKeys OpenTable::search_keys(std::string_view key) const {
 bool OpenTable::write(std::string_view key, std::optional<std::string_view> row, IndexKeys before,
                       IndexKeys after) const {
   WriteTxnState& command = *TableAccess::command_of(rows_);
-  state::check_enforced(command, name_, !row);
+  state::check_enforced(*this, key, row);
   if (has_rules_) return state::RuleEnforcer(*this).write(key, row, std::move(before), std::move(after));
   WriteTable table = TableAccess::unguarded(rows_);
   const auto write_row = [&] {
@@ -223,8 +242,9 @@ bool OpenTable::write(std::string_view key, std::optional<std::string_view> row,
     const StoredIndex& index = stored.indexes[at];
     const std::size_t bytes = index_key.size() + (index.is_unique ? 0 : key.size());
     if (bytes > key_bytes_max) throw state::long_entry_error(name_, index.name, text_of(key), bytes);
-    // A wrong index cannot tell whether the key is free. Once a step repairs it, that step finds the duplicates.
-    if (index.is_unique && is_found_wrong(false, index.name) && !stored.step)
+    // A wrong index cannot tell whether the key is free.
+    if (index.is_unique && is_found_wrong(false, index.name) &&
+        (!stored.step || command.rules().holds_unenforced_writes))
       throw_not_ready(rows_, name_, index.name,
                       fmt::format("the unique index {}.{} differs from its rows. DB::migrate() builds it again", name_,
                                   index.name));
@@ -234,8 +254,7 @@ bool OpenTable::write(std::string_view key, std::optional<std::string_view> row,
   for (auto& [at, index_key] : removed) {
     const StoredIndex& index = stored.indexes[at];
     const auto entry = state::index_entry(index.is_unique, std::move(index_key), key);
-    if (key_fits(entry.first) && index_at(at).remove(entry.first, entry.second)) continue;
-    if (auto build = build_of(*this, index); !build || !build->remove(entry.first, entry.second)) lacks_entry(at, key);
+    if (!remove_entry(*this, index, known_->index_tables[at], index_at(at), entry)) lacks_entry(at, key);
   }
   for (auto& [at, index_key] : added) {
     WriteTable index = index_at(at);
@@ -302,13 +321,14 @@ std::uint64_t hash_of_types(TypeList types) {
 }
 
 void OpenTable::clear() const {
-  state::check_enforced(*TableAccess::command_of(rows_), name_, true);
+  state::check_enforced(*this, {}, std::nullopt);
   if (has_rules_) return state::RuleEnforcer(*this).clear();
   TableAccess::unguarded(rows_).clear();
   if (is_recorded() && known().stored.is_moving()) state::TableCopy(rows_, known_->stored.step->name).clear();
   if (!has_indexes_) return;
   for (const StoredIndex& index : known().stored.indexes) {
     if (auto build = build_of(*this, index)) build->clear();
+    if (index.may_have_duplicates()) state::Duplicates(rows_, index_table(name_, index.name)).clear();
   }
   for (const std::string& index : known().index_tables)
     TableAccess::unguarded(TableAccess::beside(rows_, index)).clear();
@@ -322,16 +342,6 @@ void OpenTable::report_loss(std::string_view key, std::string_view row, std::str
   const StoredTable* const stored = is_recorded() ? &known().stored : nullptr;
   if (state::check_truncation(*TableAccess::command_of(rows_), name_, stored, key, row)) return;
   state::refuse_lost_value(*TableAccess::command_of(rows_), name_, stored, {key, row}, kept);
-  // This may happen in every write, so the warning is logged at most once a minute.
-  static constinit std::atomic<std::int64_t> last_minute = -1;
-  const auto minute =
-      std::chrono::duration_cast<std::chrono::minutes>(std::chrono::steady_clock::now().time_since_epoch()).count();
-  if (last_minute.exchange(minute, std::memory_order_relaxed) == minute) return;
-  log_line(*TableAccess::command_of(rows_)->program().log_sink, LogLevel::warning,
-           "a row of {} was stored without its new fields, because the step of their layout has not begun. Call "
-           "DB::migrate(). "
-           "Register a command that sets them with model::needs()",
-           name_);
 }
 
 Bytes stored_text_key(Bytes key) {

@@ -142,7 +142,7 @@ const detail::TypeTree& RecordedTable::row_type() const {
 }
 
 bool RecordedTable::has_index_table(std::string_view table) const {
-  if (table == state::sorting_table) return true;
+  if (table == state::sorting_table || table == state::duplicates_table) return true;
   if (!table.starts_with(index_table(name(), ""))) return false;
   table.remove_prefix(name().size() + 1);
   const state::StoredRule* const rule = parts_->stored.rule(table);

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "flotilla/detail/row_writer.hpp"
 #include "flotilla/model/corrections.hpp"
 #include "flotilla/model/errors.hpp"
 #include "schema/declared/schema_access.hpp"
@@ -41,13 +42,21 @@ Result<Bytes> run_removal(WriteTxn& txn, const Args& args, const std::function<b
   return model::reject(removed);
 }
 
+std::optional<Result<Bytes>> run_removal_by_stored_key(WriteTxn& txn, const Args& args, std::string_view table) {
+  if (args.empty() || !args[0].starts_with(stored_key_mark)) return std::nullopt;
+  const std::string_view key = args[0].substr(1);
+  return run_removal(txn, args, [&] { return RowWriter(txn, table).store(key, std::nullopt); });
+}
+
 void RowCommands::add_to(Commands& commands, std::string_view name, Closure table) const {
   commands.add(put_row_command(name), 1, [*this, table](WriteTxn& txn, const Args& args) -> Result<Bytes> {
     if (args.size() != 2 || !is_key(args[0])) return fail(Errc::invalid_argument, "use `flotilla put`");
     put(table.get(), txn, args[0], args[1]);
     return Bytes();
   });
-  auto run = [*this, table = std::move(table)](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+  auto run = [*this, table = std::move(table), own = std::string(name)](WriteTxn& txn,
+                                                                        const Args& args) -> Result<Bytes> {
+    if (auto removed = run_removal_by_stored_key(txn, args, own)) return *removed;
     if (args.empty() || !is_key(args[0])) return fail(Errc::invalid_argument, "use `flotilla del`");
     return run_removal(txn, args, [&] { return remove(table.get(), txn, args[0]); });
   };

@@ -1,14 +1,17 @@
-// Deals with a write that a declared constraint would judge, if its migration step had already run.
+// Holds back a write that could break a declared constraint whose migration step has not come far enough to judge it.
+//
+// A constraint counts once all voters declare it. Until then, the cluster behaves as the older program does, and the step
+// will list what that has written.
 #pragma once
 
+#include <optional>
 #include <string_view>
 
-#include "state/txn/write_txn_state.hpp"
+#include "flotilla/detail/open_table.hpp"
 
 namespace flotilla::state {
 
-/// To be called before each write to a declared table. If all voters declare such a constraint and have Options::auto_migrate, it
-/// throws model::NotReady. Otherwise it logs a warning, once for each constraint.
-void check_enforced(detail::WriteTxnState& command, std::string_view table, bool is_removal);
+/// To be called before each write to a declared table. Without a `row`, it removes one or all. Throws model::NotReady.
+void check_enforced(const detail::OpenTable& table, std::string_view key, std::optional<std::string_view> row);
 
 }  // namespace flotilla::state

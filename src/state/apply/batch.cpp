@@ -550,7 +550,7 @@ Result<void> Batch::write_rows() {
                                                    applied_.configuration_index, applied_.digest}));
   }
   if (code == 0 && (timer_ended_ || state_.timers_changed())) code = first_due(rows, applied_.next_timer);
-  if (code == 0 && state_.failed_timers_changed()) code = count_failed_timers(rows, applied_.failed_timers);
+  if (code == 0) code = state_.failed_timer_changes().apply_to(rows, applied_.failed_timers);
   if (code == 0 && configuration_changed_) {
     code = rows.put(configuration_key, raft::encode(applied_.configuration));
   }

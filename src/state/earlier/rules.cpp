@@ -48,6 +48,13 @@ EntryRules rules_of(const raft::Entry& entry, const CommandPayload& call, const 
                    .has_token_secrets = call.name != tokens_command_1_1,
                    .evicts_first_to_expire = entry.version() > 1,
                    .is_strict = call.has_strict_wrapper,
+                   .holds_unenforced_writes = false,
+                   .refuses_all_lost_values = false,
+                   .lists_offenders = false,
+                   .needs_registered_sequences = false,
+                   .checks_selections = false,
+                   .refuses_narrowed_numbers = false,
+                   .needs_name_edits = false,
                    .adaptive_number = 4'001};
   // Release 1.3 followed its new rules only once all voters had started with it, and it was the first to record a build.
   if (voters.builds().empty() || voters.builds().size() != voters.size()) rules = as_in_1_2(rules);

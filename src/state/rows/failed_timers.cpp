@@ -16,18 +16,24 @@ std::string failed_timer_key(std::string_view id) {
   return std::string(failed_timer_prefix).append(id);
 }
 
-/// A row begins with the number of rows that were discarded for it, or for those rows in turn.
 struct FailedTimerRow {
-  std::uint64_t discarded = 0;
   std::optional<TimerFailure> failure;
 
   explicit FailedTimerRow(std::string_view value) {
     Decoder in(value);
-    discarded = in.u64();
+    in.u64();  // unused
     if (in.ok()) failure = decode_timer_failure(in.rest());
   }
   std::string_view command() const { return failure ? Decoder(failure->content).bytes() : std::string_view(); }
 };
+
+int read_command(const Rows& rows, std::string_view id, std::optional<std::string>& command) {
+  const std::string key = failed_timer_key(id);
+  return rows.each_stored(key, key, [&](const StoredRow& stored) {
+    if (const FailedTimerRow row(stored.value()); row.failure && stored.key == key) command = row.command();
+    return false;
+  });
+}
 
 LogTime log_time_at(std::uint64_t microseconds) {
   return LogTime(std::chrono::microseconds(static_cast<std::int64_t>(microseconds)));
@@ -54,27 +60,9 @@ std::optional<TimerFailure> decode_timer_failure(std::string_view bytes) {
 }
 
 int store_failed_timer(const Rows& rows, std::string_view id, std::string_view failure) {
-  std::size_t count = 1;
-  std::size_t bytes = failure.size();
-  int code = rows.each_stored(failed_timer_prefix, failed_timer_prefix, [&](const StoredRow& row) {
-    ++count;
-    bytes += row.bytes.size();
-    return true;
-  });
-  std::uint64_t discarded = 0;
-  for (; code == 0 && count > 1 && (count > failed_timers_max || bytes > failed_timer_bytes_max); --count) {
-    std::string earliest;
-    code = rows.each_stored(failed_timer_prefix, failed_timer_prefix, [&](const StoredRow& row) {
-      earliest = row.key;
-      bytes -= row.bytes.size();
-      discarded += 1 + (row.is_intact() ? FailedTimerRow(row.value()).discarded : 0);
-      return false;
-    });
-    if (code == 0) code = rows.remove(earliest);
-  }
   std::string value;
-  Encoder(value).u64(discarded).raw(failure);
-  return code != 0 ? code : rows.put(failed_timer_key(id), value);
+  Encoder(value).u64(0).raw(failure);
+  return rows.put(failed_timer_key(id), value);
 }
 
 int remove_failed_timer(const Rows& rows, std::string_view id, Index entry) {
@@ -119,16 +107,33 @@ int list_failed_timers(const Rows& rows, std::string_view command, std::string_v
 
 int count_failed_timers(const Rows& rows, std::shared_ptr<const FailedTimerCounts>& counts) {
   FailedTimerCounts found;
-  // This runs after each batch with a failure, so it does not read megabytes to verify their checksums.
+  // This runs at each start, so it does not read megabytes to verify their checksums.
   const int code = rows.each_stored(failed_timer_prefix, failed_timer_prefix, [&](const StoredRow& stored) {
     const FailedTimerRow row(stored.value());
     if (!row.failure) return true;
     ++found.by_command[std::string(row.command())];
-    found.discarded += row.discarded;
     return true;
   });
   counts = found.by_command.empty() ? nullptr : std::make_shared<const FailedTimerCounts>(std::move(found));
   return code;
+}
+
+int FailedTimerChanges::note(const Rows& rows, std::string_view id) {
+  const auto [at, is_new] = before_.try_emplace(std::string(id));
+  return is_new ? read_command(rows, id, at->second) : 0;
+}
+
+int FailedTimerChanges::apply_to(const Rows& rows, std::shared_ptr<const FailedTimerCounts>& counts) {
+  if (before_.empty()) return 0;
+  FailedTimerCounts changed = counts ? *counts : FailedTimerCounts();
+  for (const auto& [id, before] : std::exchange(before_, {})) {
+    std::optional<std::string> now;
+    if (const int code = read_command(rows, id, now); code != 0) return code;
+    if (now) ++changed.by_command[*now];
+    if (before && changed.by_command[*before]-- <= 1) changed.by_command.erase(*before);
+  }
+  counts = changed.by_command.empty() ? nullptr : std::make_shared<const FailedTimerCounts>(std::move(changed));
+  return 0;
 }
 
 }  // namespace flotilla::state

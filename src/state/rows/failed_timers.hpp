@@ -1,12 +1,12 @@
-// Timers whose commands have failed. Each has a row in the reserved table until it is retried or dropped, or until newer
-// ones need its space (FORMAT.md#failed-timers).
+// Timers whose commands have failed. Each has a row in the reserved table until it is retried or dropped
+// (FORMAT.md#failed-timers).
 //
 // Members need not have the same rows: release 1.2 writes none, and the text of an exception may differ. So the outcome of
 // an entry never depends on them. Only the revision is the same on all members.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,9 +16,6 @@
 #include "state/rows/rows.hpp"
 
 namespace flotilla::state {
-
-inline constexpr std::size_t failed_timers_max = 1000;
-inline constexpr std::size_t failed_timer_bytes_max = std::size_t{16} << 20;  ///< of all rows together
 
 /// The values of the effect `end_timer` begin with one of these, unless they are empty.
 enum class TimerEnd : char { failed = 1, forgotten = 2 };
@@ -37,7 +34,7 @@ std::optional<TimerFailure> decode_timer_failure(std::string_view bytes);
 
 // These return LMDB's code. They pass over damaged rows, which the check of the reserved table reports.
 
-/// Stores an encoded TimerFailure. To stay within the limits, it first removes the rows that were due earliest.
+/// Stores an encoded TimerFailure.
 int store_failed_timer(const Rows& rows, std::string_view id, std::string_view failure);
 /// Removes the row if it exists, and makes `entry` the revision.
 int remove_failed_timer(const Rows& rows, std::string_view id, Index entry);
@@ -46,5 +43,16 @@ int read_failed_timers_revision(const Rows& rows, std::uint64_t& revision);
 int list_failed_timers(const Rows& rows, std::string_view command, std::string_view after,
                        detail::FailedTimerPage& page);
 int count_failed_timers(const Rows& rows, std::shared_ptr<const FailedTimerCounts>& counts);
+
+/// Keeps the counts up to date without reading all rows again, of which there may be millions.
+class FailedTimerChanges {
+ public:
+  /// To be called before a row is stored or removed. That change may still be undone.
+  int note(const Rows& rows, std::string_view id);
+  int apply_to(const Rows& rows, std::shared_ptr<const FailedTimerCounts>& counts);
+
+ private:
+  std::map<std::string, std::optional<std::string>> before_;  ///< the command that each id had
+};
 
 }  // namespace flotilla::state

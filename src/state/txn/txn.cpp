@@ -209,6 +209,10 @@ void detail::Ranges::continue_at(Range& range, std::string_view key) {
   (range.backward_ ? through : from)(range, {Bytes(key), true});
 }
 
+bool detail::Ranges::ends_before(const Range& range, std::string_view key) {
+  return range.backward_ ? key < range.low_ : range.high_ && key >= *range.high_;
+}
+
 std::size_t detail::Ranges::count(Range range) {
   std::size_t count = 0;
   for (bool found = range.start(); found; found = range.step()) ++count;

@@ -274,7 +274,8 @@ Result<bool> WriteTxnState::cancel(std::string_view id) {
 
 Result<void> WriteTxnState::keep_failed_timer(std::string_view id, std::string_view failure) {
   before_write();
-  failed_timers_changed_ = true;
+  if (const int code = failed_timer_changes_.note(state::Rows(txn_, reserved_), id); code != 0)
+    return failed(code, "keep a failed timer");
   large_value_bytes_ += failure.size() >= large_value_bytes_min ? failure.size() : 0;
   if (const int code = state::store_failed_timer(state::Rows(txn_, reserved_), id, failure); code != 0)
     return failed(code, "keep a failed timer");
@@ -286,7 +287,9 @@ Result<void> WriteTxnState::keep_failed_timer(std::string_view id, std::string_v
 Result<void> WriteTxnState::forget_failed_timer(std::string_view id) {
   if (fault_) return fail(*fault_);
   before_write();
-  wrote_ = failed_timers_changed_ = true;
+  wrote_ = true;
+  if (const int code = failed_timer_changes_.note(state::Rows(txn_, reserved_), id); code != 0)
+    return failed(code, "remove a failed timer");
   if (const int code = state::remove_failed_timer(state::Rows(txn_, reserved_), id, index_); code != 0)
     return failed(code, "remove a failed timer");
   const auto value = static_cast<char>(state::TimerEnd::forgotten);

@@ -25,6 +25,7 @@
 #include "flotilla/write.hpp"
 #include "state/access/permissions.hpp"
 #include "state/rows/checksums.hpp"
+#include "state/rows/failed_timers.hpp"
 #include "state/txn/environment.hpp"
 #include "state/txn/kept_views.hpp"
 #include "state/txn/txn_state.hpp"
@@ -163,7 +164,7 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   /// covers it or the next function.
   Result<void> keep_failed_timer(std::string_view id, std::string_view failure);
   Result<void> forget_failed_timer(std::string_view id);
-  bool failed_timers_changed() const noexcept { return failed_timers_changed_; }
+  state::FailedTimerChanges& failed_timer_changes() noexcept { return failed_timer_changes_; }
   /// Whether this transaction may have changed when the first timer is due.
   bool timers_changed() const noexcept { return timers_changed_; }
   /// Sum of the sizes of the values that were put and need pages of their own.
@@ -242,7 +243,7 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   Index failed_step_;
   Program program_;
   bool timers_changed_ = false;
-  bool failed_timers_changed_ = false;
+  state::FailedTimerChanges failed_timer_changes_;
   std::uint64_t large_value_bytes_ = 0;
   std::array<std::uint64_t, tables_max + 3> table_hashes_;  ///< of the tables that commands have opened, by handle
   /// The same tables. They point into `staged_`, or into the catalog that the database has until the commit.

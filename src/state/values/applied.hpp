@@ -32,7 +32,6 @@ inline constexpr std::uint64_t no_timer = std::numeric_limits<std::uint64_t>::ma
 /// See rows/failed_timers.hpp.
 struct FailedTimerCounts {
   std::map<std::string, std::uint64_t> by_command;
-  std::uint64_t discarded = 0;  ///< to make room for these
 };
 
 /// Each LMDB transaction changes this together with the data, so the two always match.

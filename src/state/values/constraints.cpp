@@ -18,12 +18,28 @@ std::string origin_name_of(const detail::TableDeclaration& table) {
   return table.was ? table.was->name : std::string();
 }
 
+/// A reference cannot follow a move to other keys. So the program drops it, and declares one like it for the new keys.
+std::optional<std::string> predecessor_of(const detail::Declarations& program, const detail::TableDeclaration& table,
+                                          const detail::RuleDeclaration& rule) {
+  const detail::TableDeclaration& target = *program.tables.at(rule.target);
+  if (!(target.was && target.was->new_key) && !(table.was && table.was->new_key)) return std::nullopt;
+  std::vector<const detail::RuleDeclaration*> dropped, kept;
+  for (const detail::RuleDeclaration& one : table.rules) {
+    if (one.kind == rule.kind && (one.target == rule.target || one.target == origin_name_of(target)))
+      (one.is_dropped ? dropped : kept).push_back(&one);
+  }
+  const bool is_replaced =
+      dropped.size() == kept.size() && dropped.size() == 1 && dropped[0]->cascades == rule.cascades;
+  return is_replaced ? std::optional(dropped[0]->name) : std::nullopt;
+}
+
 void add_constraints(const detail::Declarations& program, const detail::TableDeclaration& table,
                      std::vector<Constraint>& all) {
-  const auto add = [&](const detail::TableDeclaration& written, bool by_removal, const std::string& name,
-                       bool is_index) {
+  const auto add = [&](const detail::TableDeclaration& written, bool by_removal, const std::string& name, bool is_index,
+                       const std::optional<std::string>& predecessor = {}) {
     for (const std::string& one : {written.name, origin_name_of(written)}) {
-      if (!one.empty()) all.push_back({one, by_removal, table.name, origin_name_of(table), name, is_index});
+      if (!one.empty())
+        all.push_back({one, by_removal, table.name, origin_name_of(table), name, is_index, predecessor});
     }
   };
   for (const detail::IndexDeclaration& index : table.indexes) {
@@ -31,15 +47,17 @@ void add_constraints(const detail::Declarations& program, const detail::TableDec
   }
   for (const detail::RuleDeclaration& rule : table.rules) {
     if (rule.is_dropped || rule.kind == detail::RuleKind::total) continue;
-    add(table, false, rule.name, false);
-    if (rule.kind == detail::RuleKind::reference) add(*program.tables.at(rule.target), true, rule.name, false);
+    const bool is_reference = rule.kind == detail::RuleKind::reference;
+    const auto predecessor = is_reference ? predecessor_of(program, table, rule) : std::nullopt;
+    add(table, false, rule.name, false, predecessor);
+    if (is_reference) add(*program.tables.at(rule.target), true, rule.name, false, predecessor);
   }
 }
 
 }  // namespace
 
-void add_constraint_notes(Shapes& shapes, const detail::Declarations& program, bool holds_writes) {
-  ConstraintNotes notes{holds_writes};
+void add_constraint_notes(Shapes& shapes, const detail::Declarations& program) {
+  ConstraintNotes notes{.holds_writes = true};
   for (const auto& [name, table] : program.tables) {
     if (!table->is_dropped && table->moves_to.empty()) add_constraints(program, *table, notes.constraints);
   }
@@ -56,8 +74,9 @@ DeclaredConstraints::DeclaredConstraints(const std::vector<const Shapes*>& membe
     for (const Constraint& constraint : notes.constraints) {
       std::vector<Declared>& known = by_table_[constraint.written];
       auto at = std::ranges::find(known, constraint, &Declared::constraint);
-      if (at == known.end()) at = known.insert(at, {constraint, members.size()});
-      if (notes.holds_writes) --at->others;
+      if (at == known.end()) at = known.insert(at, {constraint, members.size(), members.size()});
+      --at->lacking;
+      if (notes.holds_writes) --at->not_holding;
     }
   }
 }

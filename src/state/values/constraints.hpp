@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -24,21 +25,21 @@ struct Constraint {
   std::string table;        ///< the table that declares it
   std::string origin;       ///< the name of that table in model::was(), if any
   std::string name;
-  bool is_index = false;  ///< otherwise it is a rule
+  bool is_index = false;                        ///< otherwise it is a rule
+  std::optional<std::string> predecessor = {};  ///< the reference that does its work until the keys have moved
 
   friend bool operator==(const Constraint&, const Constraint&) = default;
 };
 
-/// `holds_writes`: see Options::auto_migrate.
-void add_constraint_notes(Shapes& shapes, const detail::Declarations& program, bool holds_writes);
+void add_constraint_notes(Shapes& shapes, const detail::Declarations& program);
 
 /// The constraints that any of some members declares. Thread: that of its owner.
 class DeclaredConstraints {
  public:
   struct Declared {
     Constraint constraint;
-    std::size_t others = 0;  ///< how many members do not hold back writes for it
-    mutable bool has_warned = false;
+    std::size_t lacking = 0;      ///< how many members do not declare it
+    std::size_t not_holding = 0;  ///< how many lack it, or ran a release 1.x without asking to hold back writes
   };
 
   DeclaredConstraints() = default;

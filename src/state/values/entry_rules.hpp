@@ -35,6 +35,15 @@ struct EntryRules {
   bool keeps_failed_rules = true;   ///< a rule that old rows break counts them, and judges new rows
   bool replaces_references = true;  ///< a move to other keys may have StepDetails::successors
 
+  bool holds_unenforced_writes = true;  ///< otherwise, only if all voters have asked for that
+  bool refuses_all_lost_values = true;  ///< also those of a layout with functions
+  bool lists_offenders =
+      true;  ///< a unique index keeps its duplicates, an adoption counts its misfits, and failures stay
+  bool needs_registered_sequences = true;
+  bool checks_selections = true;  ///< a bound or a cursor must belong to its selection
+  bool refuses_narrowed_numbers = true;
+  bool needs_name_edits = true;  ///< otherwise, a new name in an old position is a rename
+
   /// A number of rows per second that stands for an adaptive pace. New entries have StepDetails::is_adaptive instead.
   std::optional<std::uint32_t> adaptive_number = {};
 };

@@ -35,7 +35,7 @@ inline void add_truncation(Truncations& all, std::uint64_t entry, const Truncati
   if (all.size() > truncations_max) all.erase(all.begin());
 }
 
-/// The rows that a running step has found to break its rule.
+/// The rows that a running step has found to break its rule, or not to fit their types.
 struct Offenders {
   std::uint64_t count = 0;
   std::string first = {};  ///< the error of the first one

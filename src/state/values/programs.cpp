@@ -77,7 +77,12 @@ std::optional<Programs::Dispute> dispute_between(const ProgramNotes& before, con
 ProgramNotes ProgramNotes::of(const Commands& commands) {
   const detail::Declarations& program = detail::Declarations::of(commands);
   ProgramNotes notes{this_platform(), fingerprint_of(program)};
-  for (const auto& [name, table] : program.tables) note_table(*table, notes);
+  detail::NameEdits edits = program.name_edits;
+  for (const auto& [name, table] : program.tables) {
+    note_table(*table, notes);
+    edits.insert(table->name_edits.begin(), table->name_edits.end());
+  }
+  if (!edits.empty()) notes.name_edits = std::move(edits);
   notes.meanings.sequences = sequences_of(program);
   for (const auto& [name, versions] : commands.all()) {
     // An application may have filled in CommandTypes itself, without meanings.
@@ -96,7 +101,7 @@ std::optional<ProgramNotes> ProgramNotes::in(const Shapes& shapes) {
 }
 
 void ProgramNotes::add_to(Shapes& shapes) const {
-  const bool has_types = !parameters.empty() || !meanings.tables.empty();
+  const bool has_types = !parameters.empty() || meanings != Meanings();
   if (has_types && shapes.size() < Commands::commands_max) shapes.emplace(notes_label, encode_value(*this));
 }
 

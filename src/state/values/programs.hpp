@@ -12,6 +12,7 @@
 
 #include "encoding/meaning.hpp"
 #include "flotilla/command.hpp"
+#include "flotilla/detail/declaration.hpp"
 #include "state/values/constraints.hpp"
 #include "state/values/payload.hpp"
 #include "state/values/stored_schema.hpp"
@@ -36,6 +37,7 @@ struct ProgramNotes {
   TableParts retired = {};                                          ///< dropped indexes that it cannot maintain
   TableParts widening = {};                                         ///< layouts that make an integer wider
   TableParts losing = {};  ///< lossy layouts that were seen to discard data, at this start or an earlier one
+  std::optional<detail::NameEdits> name_edits = {};  ///< which an older program needs, to go back to the old names
 
   /// Returns the notes that follow from the program alone. Program adds those that depend on the data.
   static ProgramNotes of(const Commands& commands);

@@ -18,7 +18,7 @@ const StoredIndex* StoredTable::index(std::string_view name) const {
 }
 
 bool StoredTable::covers(const StoredIndex& index, std::string_view key) const {
-  if (index.phase != StoredIndex::Phase::building) return index.phase == StoredIndex::Phase::ready;
+  if (index.phase != StoredIndex::Phase::building) return index.phase != StoredIndex::Phase::removing;
   return step && key < step->next;
 }
 
@@ -41,6 +41,14 @@ void StoredTable::remove_rule(std::string_view name) {
 bool StoredTable::covers(const StoredRule& rule, std::string_view key) const {
   if (rule.phase != StoredRule::Phase::building) return rule.phase == StoredRule::Phase::ready;
   return step && key < step->next;
+}
+
+const FailedStep* StoredTable::failure_of(StepKind kind, std::string_view name) const {
+  const auto is_it = [&](const FailedStep& one) { return one.kind == kind && one.name == name; };
+  if (failure && is_it(*failure)) return &*failure;
+  if (!earlier_failures) return nullptr;
+  const auto at = std::ranges::find_if(*earlier_failures, is_it);
+  return at == earlier_failures->end() ? nullptr : &*at;
 }
 
 bool StoredTable::offers(std::string_view name) const {
@@ -101,6 +109,8 @@ const KnownTable* StoredSchema::find(std::string_view name) const {
 
 const std::string* StoredSchema::owner_of(std::string_view name) const {
   if (notes_->sorted && name == sorting_table) return &notes_->sorted->first;
+  if (const auto own = name == duplicates_table ? tables_.find(name) : tables_.end(); own != tables_.end())
+    return &own->first;
   const auto at = owners_.find(name);
   return at == owners_.end() ? nullptr : &at->second;
 }

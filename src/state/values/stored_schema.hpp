@@ -28,11 +28,18 @@ using RuleKind = detail::RuleKind;
 
 /// The scratch table that holds the sorted runs of an index while that is built.
 inline constexpr std::string_view sorting_table = "flotilla:sorting";
+/// The table with the entries for which unique indexes had no room (schema/declared/duplicates.hpp).
+inline constexpr std::string_view duplicates_table = "flotilla:duplicates";
 
 // The fields of the following structures are stored in this order, and the enumerators by their numbers.
 
 struct StoredIndex {
-  enum class Phase : std::uint8_t { building, ready, removing };
+  enum class Phase : std::uint8_t {
+    building,
+    ready,
+    removing,
+    unproven,  ///< a unique index that judges new writes, but cannot be read, because older rows may share a key
+  };
 
   std::string name;
   std::string key_type;
@@ -40,6 +47,9 @@ struct StoredIndex {
   bool has_one_per_row = false;
   Phase phase = Phase::building;
   std::optional<bool> is_log_structured = {};  ///< true or absent, so that other indexes are stored as in release 1.1
+
+  /// Whether some of its entries may be in duplicates_table.
+  bool may_have_duplicates() const { return is_unique && phase != Phase::ready; }
 
   friend bool operator==(const StoredIndex&, const StoredIndex&) = default;
 };
@@ -121,6 +131,7 @@ struct StoredTable {
   std::optional<FailedStep> failure = {};  ///< of the last step
   /// Absent instead of empty, so that a table without rules is stored as in release 1.1.
   std::optional<std::vector<StoredRule>> rule_list = {};
+  std::optional<std::vector<FailedStep>> earlier_failures = {};  ///< of steps that have not begun again since
 
   std::span<const StoredRule> rules() const { return rule_list ? *rule_list : std::span<const StoredRule>(); }
   const StoredRule* rule(std::string_view name) const;
@@ -129,6 +140,8 @@ struct StoredTable {
   void remove_rule(std::string_view name);
   /// Whether the rule is known to hold for this row. While it is added, it holds for those that its step has visited.
   bool covers(const StoredRule& rule, std::string_view key) const;
+  /// Returns nullptr unless the last attempt at this step has failed.
+  const FailedStep* failure_of(StepKind kind, std::string_view name) const;
   /// Whether only its declaration may write to the table.
   bool is_guarded() const { return phase == Phase::recorded || phase == Phase::removing; }
   const StoredIndex* index(std::string_view name) const;

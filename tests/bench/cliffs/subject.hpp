@@ -20,7 +20,7 @@ using Number = std::uint64_t;
 inline constexpr auto numbers = model::table<Number, Number>("numbers");
 inline constexpr model::Query<Number()> count_numbers{"count_numbers"};
 /// Sums up ten rows. Its second argument only makes calls differ.
-inline constexpr model::Query<Number(Number, Number)> sum_from{"sum_from"};
+inline constexpr model::Query<Number(Number, Number)> sum_from{"sum_from", "first", "count"};
 
 inline std::string key_of(Number number) {
   return fmt::format("{:016}", number);

@@ -23,7 +23,7 @@ namespace {
 constexpr auto by_player_score = model::index("by_score", &Player::score);
 constexpr auto plain_players = model::table<std::uint64_t, Player>("players");
 constexpr auto indexed_players = model::table<std::uint64_t, Player>("players", by_player_score);
-constexpr Command<void(std::uint64_t, std::uint64_t)> add_players{"add_players"};
+constexpr Command<void(std::uint64_t, std::uint64_t)> add_players{"add_players", "first", "count"};
 constexpr Command<void(std::uint64_t)> visit_player{"visit_player"};
 
 Player player_of(std::uint64_t id) {

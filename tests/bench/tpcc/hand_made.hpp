@@ -1,4 +1,4 @@
-// Month one's schema without model.hpp's tables: each table is a TableOf, and each index is another one that the program
+// Month one's schema without declared indexes: each is a table that the program
 // writes itself. It does the least that this workload needs. Only put() of a new row writes an index, and a search by name
 // reads no customer.
 #pragma once
@@ -7,12 +7,11 @@
 #include <string>
 #include <utility>
 
-#include <flotilla/typed.hpp>
+#include <flotilla/model.hpp>
 #include "tpcc/month_one.hpp"
 
 namespace tpcc::hand_made {
 
-using flotilla::TableOf;
 using month_one::Customer;
 
 struct NameKey {
@@ -62,20 +61,24 @@ struct Schema {
   static constexpr auto remarks = &Customer::data;
   static constexpr TheIndex by_name{}, by_customer{};
 
-  static constexpr TableOf<Id, Warehouse> warehouses{"warehouse"};
-  static constexpr TableOf<DistrictKey, District> districts{"district"};
-  static constexpr TableOf<CustomerKey, Customer> customer_rows{"customer"};
-  static constexpr TableOf<NameKey, bool> customers_by_name{"customer_by_name"};
-  static constexpr TableOf<std::int64_t, History> history{"history"};
-  static constexpr TableOf<OrderKey, Order> order_rows{"order"};
-  static constexpr TableOf<CustomerOrderKey, bool> orders_by_customer{"order_by_customer"};
-  static constexpr TableOf<OrderKey, bool> new_orders{"new_order"};
-  static constexpr TableOf<LineKey, Line> lines{"order_line"};
-  static constexpr TableOf<Id, Item> items{"item"};
-  static constexpr TableOf<StockKey, Stock> stock{"stock"};
-  static constexpr TableOf<Id, Scale> scale{"scale"};
+  static constexpr auto warehouses = model::table<Id, Warehouse>("warehouse");
+  static constexpr auto districts = model::table<DistrictKey, District>("district");
+  static constexpr auto customer_rows = model::table<CustomerKey, Customer>("customer");
+  static constexpr auto customers_by_name = model::table<NameKey, bool>("customer_by_name");
+  static constexpr auto history = model::table<std::int64_t, History>("history");
+  static constexpr auto order_rows = model::table<OrderKey, Order>("order");
+  static constexpr auto orders_by_customer = model::table<CustomerOrderKey, bool>("order_by_customer");
+  static constexpr auto new_orders = model::table<OrderKey, bool>("new_order");
+  static constexpr auto lines = model::table<LineKey, Line>("order_line");
+  static constexpr auto items = model::table<Id, Item>("item");
+  static constexpr auto stock = model::table<StockKey, Stock>("stock");
+  static constexpr auto scale = model::table<Id, Scale>("scale");
   static constexpr model::Sequence history_numbers{"history"};
 
+  static flotilla::Commands tables() {
+    return flotilla::Commands().add(warehouses, districts, customer_rows, customers_by_name, history, order_rows,
+                                    orders_by_customer, new_orders, lines, items, stock, scale);
+  }
   static auto customers(auto& txn) {
     return Customers<decltype(customer_rows(txn)), decltype(customers_by_name(txn))>{customer_rows(txn),
                                                                                      customers_by_name(txn)};

@@ -47,7 +47,9 @@ class OnFlotilla final : public Contender {
 }  // namespace
 
 std::unique_ptr<Contender> on_hand_made_indexes(const std::filesystem::path& directory, const Scale& scale) {
-  return std::make_unique<OnFlotilla>(directory, scale, program_without_tables<hand_made::Schema>());
+  Program program = program_without_tables<hand_made::Schema>();
+  program.commands.add(hand_made::Schema::tables());
+  return std::make_unique<OnFlotilla>(directory, scale, std::move(program));
 }
 
 std::unique_ptr<Contender> on_declared_indexes(const std::filesystem::path& directory, const Scale& scale,

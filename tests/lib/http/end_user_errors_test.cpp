@@ -38,10 +38,10 @@ constexpr auto profiles = model::table<std::string, Profile>(
     model::check("is_solvent", [](const Profile& profile) { return profile.credit >= 0; }),
     model::total("per_secret", &Profile::secret).sum(&Profile::credit));
 
-constexpr Command<void(std::string, std::string)> join{"join"};
+constexpr Command<void(std::string, std::string)> join{"join", "nick", "mark"};
 /// These two fail in the way that their first argument names, on the profile with the nickname in their second.
-constexpr Command<void(std::string, std::string)> botch{"botch"};
-constexpr model::Query<int(std::string, std::string)> peek{"peek"};
+constexpr Command<void(std::string, std::string)> botch{"botch", "nick", "mark"};
+constexpr model::Query<int(std::string, std::string)> peek{"peek", "nick", "mark"};
 
 const model::Issuer users{"users", model::Rights{.commands = {"join", "botch"}, .queries = {"peek"}}};
 

@@ -281,4 +281,27 @@ TEST_CASE("a decimal rounds a half away from zero, and never wraps around") {
   CHECK_THROWS_AS(price.divided_by(0), std::domain_error);
 }
 
+TEST_CASE("arguments can be given by the names of their parameters") {
+  constexpr Command<void(int, int, std::optional<std::string>)> pay{"pay", "from", "to", "note"};
+  const model::Function function = model::Function::of("pay", pay.signature().types());
+  const auto refusal = [&](std::string_view body) {
+    return model::arguments_from_json(function, body).error().message();
+  };
+  CHECK(model::arguments_from_json(function, R"({"to": 2, "from": 1})").value() == pay(1, 2, std::nullopt).args);
+  CHECK(model::arguments_from_words(function, {R"({"note": "x", "to": 2, "from": 1})"}).value() == pay(1, 2, "x").args);
+  CHECK(refusal(R"({"to": 2})") == R"(the argument "from" is missing. The parameters of "pay" are (from, to, note))");
+  CHECK(refusal(R"({"to": 2, "from": 1, "not": "x"})").starts_with(R"(the argument "not" is unknown)"));
+  CHECK(refusal(R"({"to": "x", "from": 1})").starts_with("argument 2 (to) does not fit"));
+  CHECK_FALSE(model::arguments_from_json(function, R"({"to": 2, "from": 1, "to": 3})"));
+
+  constexpr Command<void(Blob)> keep{"keep", "blob"};
+  for (const char* body : {R"({"blob": {"base64": "x"}})", R"({"base64": "x"})"})
+    CHECK(model::arguments_from_json(model::Function::of("keep", keep.signature().types()), body).value() ==
+          keep({"x"}).args);
+  constexpr Command<void(std::string)> say{"say", "text"};
+  CHECK(
+      model::arguments_from_words(model::Function::of("say", say.signature().types()), {R"({"text": "x"})"}).value() ==
+      say(R"({"text": "x"})").args);
+}
+
 }  // namespace function_json

@@ -45,7 +45,7 @@ struct Listing {
   std::vector<std::string> items;
   Bytes next;
 };
-constexpr model::Query<Listing(std::string, Bytes)> list{"list"};
+constexpr model::Query<Listing(std::string, Bytes)> list{"list", "prefix", "next"};
 constexpr Command<void(std::string)> add_word{"add_word"};
 constexpr model::Query<model::Page<std::string, int>(Bytes)> word_page{"word_page"};
 

@@ -333,7 +333,7 @@ TEST_CASE("sql: a row of another type is an error that names it") {
   const auto put = [](WriteTxn& txn, const Args& args) {
     return txn.table("posts").put(encode_key(7), args[0]), Bytes();
   };
-  testing::Cluster cluster(Commands().add(first_posts).add("put", put), {1});
+  testing::Cluster cluster(Commands().add(first_posts).add("put", put), {1, 1, {.auto_migrate = false}});
   for (const std::string_view row :
        {"", "\x90", "\x91", "\x91\x07", "\x91\xc0", "\x91\xdb\xff\xff\xff\xff", "\xc1xy\x91\xa0"}) {
     REQUIRE_OK(cluster.command(0, "put", {row}));

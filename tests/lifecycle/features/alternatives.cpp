@@ -46,9 +46,9 @@ std::string by_kind(const Facts& row) {
 }
 
 template <class... Kinds>
-TableCode payments() {
+TableCode payments(const auto&... edits) {
   using Row = Payment<Kinds...>;
-  return code_of<Id, Row>("payments", Ranked(model::index("by_kind", &Row::what), by_kind));
+  return code_of<Id, Row>("payments", edits..., Ranked(model::index("by_kind", &Row::what), by_kind));
 }
 
 class Payments final : public TablePart {
@@ -61,7 +61,9 @@ class Payments final : public TablePart {
     add({"append an alternative"}, payments<Deposit, Withdrawal, Refund>());
     add({"swap alternatives", "append an alternative", wrong, {"what"}}, payments<Deposit, Refund, Withdrawal>());
     add({"remove an alternative", "append an alternative", wrong, {"what"}}, payments<Deposit, Withdrawal>());
-    add({"rename an alternative", "first", rename, {"Withdrawal", "Payout"}}, payments<Deposit, Payout>());
+    add({"rename an alternative", "first", wrong, {"Withdrawal", "Payout"}, {"declare the rename"}},
+        payments<Deposit, Payout>());
+    add({"declare the rename"}, payments<Deposit, Payout>(model::renamed<"Withdrawal", "Payout">));
     add({"retype an alternative", "first", wrong, {"cents"}}, payments<Deposit, retyped::Withdrawal>());
   }
 

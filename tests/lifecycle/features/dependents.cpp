@@ -13,14 +13,14 @@ constexpr auto by_reader = model::index("by_reader", &Loan::reader);
 constexpr Command<int()> rules{"rules_of_loans"};  ///< returns its version
 constexpr Command<void(Id, int)> plan_audit{"plan_audit"};
 constexpr Command<void(Id)> audit{"audit"};
-constexpr TableOf<Id, bool> audits{"audits"};  ///< whether the index had all rows
+constexpr auto audits = model::table<Id, bool>("audits");  ///< whether the index had all rows
 
 enum class Need { none, index };
 
 TableCode loans(const decltype(by_reader)& index, Need need) {
   TableCode code = code_of<Id, Loan>("loans", Ranked(index, [](const Facts& row) { return row.at("reader"); }));
   code.declare = [need, table = model::table<Id, Loan>("loans", index)](Commands& commands) {
-    commands.add(table).add(model::writable(table)).add(rules, [](WriteTxn&) { return 1; });
+    commands.add(table, audits).add(model::writable(table)).add(rules, [](WriteTxn&) { return 1; });
     if (need == Need::index)
       commands.add(
           rules, 2, [](WriteTxn&) { return 2; }, model::needs(table, by_reader));

@@ -45,7 +45,8 @@ class Users final : public TablePart {
         users<Inserted>(model::layout("with_editor", renumber<First, Inserted>, renumber<Inserted, First>)));
     add({"move the new enumerator", "append an enumerator", wrong, {"role"}}, users<Inserted>());
     add({"swap enumerators", "first", wrong, {"role"}}, users<Swapped>());
-    add({"rename an enumerator", "first", rename, {"admin", "owner"}}, users<Renamed>());
+    add({"rename an enumerator", "first", wrong, {"admin", "owner"}, {"declare the rename"}}, users<Renamed>());
+    add({"declare the rename"}, users<Renamed>(model::renamed<"admin", "owner">));
     add({.name = "remove a used enumerator", .verdict = wrong, .words = {"banned"}, .changes_writes = true},
         users<Shortened>(), {.witness = {{"role", "banned"}}});
     add({.name = "remove an unused enumerator", .changes_writes = true}, users<Shortened>());

@@ -29,7 +29,7 @@ TableCode importable(const Parts&... parts) {
   TableCode code = code_of<Id, Offer<Scale>>("offers", parts...);
   code.declare = [table = model::table<Id, Offer<Scale>>("offers", parts...)](Commands& commands) {
     commands.add(model::writable(table));
-    commands.add(table).add(model::import_into(table)).add(take_receipt, [](WriteTxn& txn) {
+    commands.add(table, receipts).add(model::import_into(table)).add(take_receipt, [](WriteTxn& txn) {
       return receipts.next(txn);
     });
   };

@@ -52,9 +52,11 @@ class People final : public TablePart {
     const Facts in_rome{{"name", "ann"}, {"city", "rome"}, {"phone", ""}};
 
     add({}, people<Person>());
-    add({"rename a field", "first", rename, {"city", "town"}}, people<Renamed>());
-    add({.name = "replace a field", .verdict = like_rename, .words = {"city", "phone"}, .changes_writes = true},
-        people<Replaced>());
+    add({"rename a field", "first", wrong, {"city", "town", "model::renamed"}, {"declare the rename"}},
+        people<Renamed>());
+    add({"declare the rename"}, people<Renamed>(model::renamed<"city", "town">));
+    add({.name = "forget the rename", .after = "declare the rename", .changes_writes = true}, people<Renamed>());
+    add({"replace a field", "first", wrong, {"city", "phone", "model::removed"}}, people<Replaced>());
     add({"append an optional field"}, people<Appended>());
     add({"remove the optional field", "append an optional field", wrong, {"phone"}}, people<Person>());
     add({"swap fields", "first", wrong, {"moved", "layout"}, {"swap by a layout"}}, people<Swapped>());

@@ -43,7 +43,7 @@ void link_argument(const Link& to, Value& value) {
 }
 
 /// What the command has understood, by the id of each call.
-constexpr TableOf<Id, Facts> receipts{"receipts"};
+constexpr auto receipts = model::table<Id, Facts>("receipts");
 constexpr Command<Bytes(Id, Facts, std::chrono::milliseconds)> plan{"plan"};
 constexpr Command<bool(Bytes)> cancel{"cancel"};
 
@@ -87,7 +87,9 @@ class Transfers final : public Feature {
     const Signature first = taking<Transfer, seconds, Speed>();
 
     add({}, table, {first});
-    add({"rename a field"}, table, {taking<Renamed, seconds, Speed>()});
+    add({"rename a field", "first", Verdict::wrong, {"timer", "model::renamed"}, {"declare the rename"}}, table,
+        {taking<Renamed, seconds, Speed>()});
+    add({"declare the rename"}, table, {taking<Renamed, seconds, Speed>()});
     add({"append an optional field"}, table, {taking<Appended, seconds, Speed>()});
     add({.name = "add a command", .changes_writes = true}, with_fee,
         {first, signature(Command<void(Id, WithFee, seconds, Speed)>("book_with_fee"))});
@@ -107,7 +109,8 @@ class Transfers final : public Feature {
   void add_to(Commands& commands, std::size_t version) const override {
     const Code& code = codes_[version];
     code.table.declare(commands);
-    commands.add(cancel, [](WriteTxn& txn, const Bytes& timer) { return txn.cancel(timer); });
+    if (version == version_named("declare the rename")) commands.add(model::renamed<"payee", "receiver">);
+    commands.add(receipts).add(cancel, [](WriteTxn& txn, const Bytes& timer) { return txn.cancel(timer); });
     unsigned number = 0;
     for (const Signature& one : code.signatures) {
       one.declare(commands, code.table);

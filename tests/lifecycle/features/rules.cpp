@@ -64,7 +64,8 @@ class Rules final : public Feature {
     verbs = {{"write", 9, [this](World& world) { write(world); }},
              {"remove", 3, [this](World& world) { change(world, {.removed = static_cast<int>(world.draw(4))}); }},
              {"rebuild", 1, [this](World& world) { rebuild(world); }}};
-    expected = {"cascades", "dangling writes refused", "violations refused", "totals compared"};
+    expected = {"cascades", "dangling writes refused", "violations refused", "totals compared",
+                "writes held for a rule"};
   }
 
   void add_to(Commands& commands, std::size_t version) const override { commands.add(codes_[version].commands); }
@@ -131,6 +132,20 @@ class Rules final : public Feature {
   bool must_hold() const { return has_rules(rollout.base) && (has_rules(rollout.edit) || !rollout.may_have_steps); }
   bool may_hold() const { return has_rules(rollout.base) || (has_rules(rollout.edit) && rollout.may_have_steps); }
 
+  bool is_declared() const {
+    return std::ranges::all_of(rollout.installed, [&](std::size_t version) { return has_rules(version); });
+  }
+
+  bool adds_offender(const Drive& after) const {
+    return std::ranges::any_of(after.files, [&](const auto& row) {
+      const auto old = meant_.files.find(row.first);
+      const bool is_new = old == meant_.files.end();
+      const bool dangled =
+          !is_new && old->second.folder == row.second.folder && !meant_.folders.contains(row.second.folder);
+      return (row.second.size <= 0 && (is_new || old->second != row.second)) ||
+             (!after.folders.contains(row.second.folder) && !dangled);
+    });
+  }
   static bool is_sound(const Drive& drive) {
     return std::ranges::all_of(
         drive.files, [&](const auto& row) { return row.second.size > 0 && drive.folders.contains(row.second.folder); });
@@ -168,6 +183,10 @@ class Rules final : public Feature {
         change_drive.result(world.call(member, change_drive.name(), change_drive(wanted).args));
     if (!cascades) {
       const Error& error = cascades.error();
+      if (awaits_constraint(error) && is_declared() && rollout.is_pending()) {
+        rollout.has_early_write = true;
+        return world.count("writes held for a rule");
+      }
       if (!may_hold() || !is_true(error, after) || wanted.removed.has_value() != is_not_ready(error))
         throw Violation("a write is refused without a true cause", error.message());
       return world.count(wanted.removed                            ? "cascades refused during their step"
@@ -177,7 +196,8 @@ class Rules final : public Feature {
     if (*cascades &&
         std::erase_if(after.files, [&](const auto& row) { return row.second.folder == wanted.removed; }) > 0)
       world.count("cascades");
-    if (must_hold() && !is_sound(after)) throw Violation("a write gets past a rule", "drive");
+    if ((must_hold() && !is_sound(after)) || (is_declared() && adds_offender(after)))
+      throw Violation("a write gets past a rule", "drive");
     meant_ = after;
   }
 

@@ -1,4 +1,4 @@
-// The sequence that numbers the rows of a table is registered, renamed and removed. No new row may replace another.
+// The sequence that numbers the rows of a table is renamed and removed. No new row may replace another.
 #include "lifecycle/typed.hpp"
 
 namespace flotilla::lifecycle::sequences {
@@ -31,15 +31,14 @@ class Tickets final : public TablePart {
  public:
   Tickets() {
     using enum Verdict;
-    const std::string recorded = "register the sequence";
+    const std::string recorded = "first";
     const auto first = [] { return Commands().add(open_ticket, put_with(numbers)); };
     const auto append_serial = [](WriteTxn& txn, const Ticket& ticket) -> Id {
       return tickets(txn).append(ticket, serials);
     };
     const auto append = [](WriteTxn& txn, const Ticket& ticket) -> Id { return tickets(txn).append(ticket); };
 
-    add({}, with(first()));
-    add({recorded}, with(first().add(numbers)));
+    add({}, with(first().add(numbers)));
     add({"rename the sequence", recorded, wrong, {"tickets_numbers", "dropped"}, {"replace the sequence"}},
         with(Commands().add(serials).add(open_ticket, put_with(serials))));
     add({"remove the sequence", recorded, wrong, {"tickets_numbers", "dropped"}, {"drop the sequence"}},

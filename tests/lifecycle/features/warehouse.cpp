@@ -45,7 +45,8 @@ struct Wider {
   Details details = {};
 };
 
-constexpr Command<std::int64_t(int, int, int)> place{"place"};  ///< an order, its customer and cents; returns the time
+constexpr Command<std::int64_t(int, int, int)> place{"place", "order", "customer",
+                                                     "cents"};  ///< an order, its customer and cents; returns the time
 constexpr Command<void(int)> erase{"erase"};
 constexpr Command<std::vector<std::int64_t>()> visit{"visit"};  ///< returns the next customers of an endless job
 
@@ -121,6 +122,7 @@ testing::MachineOptions machine_options(World& world) {
   testing::MachineOptions options;
   options.election_timeout = 400ms;
   options.journal_interval = 10ms;
+  options.auto_migrate = false;  // it restores to moments within slow steps
   options.log_sink = [&world](LogLevel level, std::string_view line) {
     if (level >= LogLevel::warning) world.say(fmt::format("    {}", line));
   };

@@ -110,7 +110,7 @@ TEST_CASE("if the disk or the map is full in the middle of a batch, the rest is 
   applier.retry();
   scheduler.run_for(std::chrono::seconds(1));
   CHECK(store->applied_index() == Index{5});
-  CHECK(store->read()->table("t").get("k") == "abcd");
+  CHECK(store->read().value().table("t").get("k") == "abcd");
   CHECK(full == std::vector{true, false});
   CHECK(full_for_next_call == std::vector{false, false});
 }

@@ -46,16 +46,16 @@ TEST_CASE("calls are numbered in order, and acknowledged_below is the oldest pen
   const flotilla::Options options = flotilla::test::pending_limits(100, 10);
   Calls calls(7, options);
   Done done = ignore();
-  CHECK(calls.begin(1, done)->acknowledged_below == 1);
+  CHECK(calls.begin(1, done).value().acknowledged_below == 1);
   const std::uint64_t second = begin(calls);
   const std::uint64_t third = begin(calls);
   CHECK(second == 2);
   static_cast<void>(calls.take(second));
   Done fourth = ignore();
-  CHECK(calls.begin(1, fourth)->acknowledged_below == 1);
+  CHECK(calls.begin(1, fourth).value().acknowledged_below == 1);
   static_cast<void>(calls.take(1));
   Done fifth = ignore();
-  CHECK(calls.begin(1, fifth)->acknowledged_below == third);
+  CHECK(calls.begin(1, fifth).value().acknowledged_below == third);
 }
 
 TEST_CASE("a call beyond the limit of bytes or calls fails with overloaded until other calls have ended") {

@@ -147,7 +147,7 @@ TEST_CASE("a subscriber whose commands a power loss has undone gets a view, even
                            member::Done(Completion([](const Result<Bytes>& put) { CHECK(put.has_value()); })), {});
   scheduler.run_for(100ms);
   const FeedPosition heard{machine.status().cluster_id, machine.status().applied_index,
-                           machine.member().read()->digest()};
+                           machine.member().read().value().digest()};
   machine.lose_power([] { return false; });
   REQUIRE(machine.start(commands));
   machine.pause_disk(scheduler.now() + 1h);

@@ -41,10 +41,10 @@ Commands commands() {
 
 Commands with_wrong_put() {
   Commands changed = commands();
-  changed.add("put", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+  changed.replace(Commands().add("put", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
     txn.table(args[0]).put(args[1], "wrong");
     return Bytes();
-  });
+  }));
   return changed;
 }
 

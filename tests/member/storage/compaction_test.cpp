@@ -317,7 +317,7 @@ TEST_CASE("a compaction ends although more and more commands are applied wheneve
   }
   CHECK(*rig.done);
   rig.scheduler.run_for(1s);
-  CHECK(rig.store->read()->table("t").get("k") == std::to_string(last));
+  CHECK(rig.store->read().value().table("t").get("k") == std::to_string(last));
 }
 
 TEST_CASE("a snapshot that is installed during a compaction is kept, and later entries are applied") {
@@ -335,7 +335,7 @@ TEST_CASE("a snapshot that is installed during a compaction is kept, and later e
     rig.applier.submit({put_entry(42)});
     rig.scheduler.run_for(1s);
     CHECK(rig.store->applied_index() == Index{42});
-    CHECK(rig.store->read()->table("t").get("k") == "42");
+    CHECK(rig.store->read().value().table("t").get("k") == "42");
     CHECK(rig.databases() == std::vector{rig.database_in_use()});
   }
 }
@@ -357,7 +357,7 @@ TEST_CASE("a copy in which a command had a different effect is not used, so a co
   REQUIRE_FALSE(*rig.done);
   CHECK(rig.done->error() == Errc::diverged);
   CHECK(calls == 2);
-  CHECK(rig.store->read()->table("t").get("calls") == "1");
+  CHECK(rig.store->read().value().table("t").get("calls") == "1");
 }
 
 TEST_CASE("a compaction that runs out of memory fails, but does not stop the member") {
@@ -395,7 +395,7 @@ TEST_CASE("a compaction that is aborted at any step leaves exactly one database"
     CHECK(rig.databases() == std::vector{rig.database_in_use()});
     rig.applier.submit({put_entry(41)});
     rig.scheduler.run_for(1s);
-    CHECK(rig.store->read()->table("t").get("k") == "41");
+    CHECK(rig.store->read().value().table("t").get("k") == "41");
   }
 }
 
@@ -441,7 +441,7 @@ TEST_CASE("if a full disk prevents the switch to the compacted copy, the old dat
   REQUIRE(store->apply(std::vector{put_entry(2)}));
   REQUIRE(copy->apply(std::vector{put_entry(2)}));
   REQUIRE(store->adopt(*copy, [&] { return directory.publish(staged); }));
-  CHECK(store->read()->table("t").get("k") == "2");
+  CHECK(store->read().value().table("t").get("k") == "2");
 }
 
 TEST_CASE("a compaction is refused while another one runs or if there is not enough disk space") {

@@ -240,7 +240,7 @@ TEST_CASE("a start that fails on a full disk says how much space it needs, and s
   REQUIRE(disk.mounted());
   Options options = test_options(dir / "disk" / "data");
   options.disk_reserve_bytes = 0;  // the default is more than the whole disk has
-  REQUIRE(DB::open(options, test_commands())->command("put", {"k", "v"}).get());
+  REQUIRE(DB::open(options, test_commands()).value().command("put", {"k", "v"}).get());
   const Ballast ballast(dir / "disk");
   std::filesystem::create_directories(options.data_dir / "state.2" / "checkpoint");
   ballast.fill();
@@ -277,7 +277,7 @@ TEST_CASE("doctor tells a disk without free inodes from one without free space")
   REQUIRE(disk.mounted());
   Options options = test_options(dir / "disk" / "data");
   options.disk_reserve_bytes = 0;
-  REQUIRE(DB::open(options, test_commands())->command("put", {"k", "v"}).get());
+  REQUIRE(DB::open(options, test_commands()).value().command("put", {"k", "v"}).get());
   for (int i = 0; i < 64; ++i) write_file((dir / "disk" / std::to_string(i)).c_str(), "");
   CHECK(repair::examine(options.data_dir, {}).start.back().find("inodes for only 0 more") != std::string::npos);
 }

@@ -48,7 +48,7 @@ int connect_socket(const Address& address) {
   sockaddr_in to{};
   to.sin_family = AF_INET;
   to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  to.sin_port = htons(parse_address(address)->port);
+  to.sin_port = htons(parse_address(address).value().port);
   REQUIRE(::connect(fd, reinterpret_cast<const sockaddr*>(&to), sizeof to) == 0);
   return fd;
 }

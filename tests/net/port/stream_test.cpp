@@ -340,7 +340,7 @@ TEST_CASE("listening is refused on an address that is in use, malformed or of an
 TEST_CASE("a host name can be dialled") {
   StreamMux server = open({.listen = "localhost:0"});
   serve_echo(server);
-  const auto port = net::parse_address(server.address())->port;
+  const auto port = net::parse_address(server.address()).value().port;
   auto stream = server.dial(net::format_address("localhost", port), echo_tag, patience);
   REQUIRE(stream.has_value());
   REQUIRE(stream->write("x").has_value());

@@ -63,7 +63,7 @@ TEST_CASE("a name whose lookup hangs occupies one thread, and other names can st
   REQUIRE(mux.has_value());
   REQUIRE(mux->service(tag, [](Stream) {}).has_value());
   for (int i = 0; i < 10; ++i) CHECK(mux->dial("gone.test:1", tag, 20ms).error() == Errc::timeout);
-  const auto port = net::parse_address(mux->address())->port;
+  const auto port = net::parse_address(mux->address()).value().port;
   CHECK(mux->dial(net::format_address("here.test", port), tag, 20s).has_value());
   CHECK(name_server().asked() == 1);
   name_server().answer();

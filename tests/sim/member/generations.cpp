@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "flotilla/model.hpp"
+#include "support/plain_table.hpp"
 
 namespace flotilla::sim {
 
@@ -35,12 +36,12 @@ constexpr auto by_code = model::unique("by_code", &Item::code);
 constexpr auto by_tag = model::index("by_tag", &Item::tags);
 constexpr auto by_odd_rank = model::index("by_odd_rank", &odd_rank);
 
-constexpr TableOf<int, OldItem> items_0{"items"};
+constexpr test::PlainTable<int, OldItem> items_0{"items"};
 constexpr auto items_1 = model::table<int, OldItem>("items", model::index("by_group", &OldItem::group));
 constexpr auto items_2 = model::table<int, Item>("items", with_rank, by_group, by_code, by_tag);
 constexpr auto items_3 =
     model::table<int, Item>("items", with_rank, model::dropped(by_group), by_code, by_tag, by_odd_rank);
-constexpr TableOf<int, std::string> plain_notes{"notes"};
+constexpr test::PlainTable<int, std::string> plain_notes{"notes"};
 constexpr auto declared_notes = model::table<int, std::string>("notes");
 
 template <class Row>
@@ -148,7 +149,7 @@ std::optional<Effect> effect_of(const Result<Bytes>& result) {
 std::string difference_to(const Contents& model, const ReadTxn& txn, bool may_lack_notes) {
   Contents stored;
   for (const auto& [key, item] : items_3(txn).all()) stored.items.emplace(key, item);
-  for (const auto& [key, note] : plain_notes(txn).all()) stored.notes.emplace(key, note);
+  for (const auto& [key, note] : declared_notes(txn).all()) stored.notes.emplace(key, note);
   if (stored.items != model.items) return "the items differ from the model";
   if (may_lack_notes ? !std::ranges::includes(model.notes, stored.notes) : stored.notes != model.notes)
     return "the notes differ from the model";

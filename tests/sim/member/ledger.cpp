@@ -71,7 +71,8 @@ void Ledger::apply(const Run& run, Contents& contents) const {
       if (is_done) contents = first_contents();
       break;
     case Edit::Kind::set: {
-      // While the index is built, it refuses only the duplicates that it knows.
+      // A new code must wait from when all voters have the index until it is built.
+      if (run.effect == Effect::not_ready && !run.is_unique.value_or(true)) break;
       const bool is_taken = contents.is_taken(asked.item.code, asked.key);
       is_right = is_done ? !(is_taken && run.is_unique == true) : run.effect == Effect::duplicate && is_taken;
       if (!is_done) break;

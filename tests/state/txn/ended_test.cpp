@@ -28,7 +28,7 @@ TEST_CASE("a table that a command kept cannot be used later, and a later command
   };
   const auto refuses_writes = [&] {
     CHECK_THROWS_AS(kept->table.put("k", "w"), std::logic_error);
-    CHECK_THROWS_AS(kept->table.insert("l", "w"), std::logic_error);
+    CHECK_THROWS_AS(static_cast<void>(kept->table.insert("l", "w")), std::logic_error);
     CHECK_THROWS_AS(kept->table.remove("k"), std::logic_error);
     CHECK_THROWS_AS(kept->table.remove("k", "v"), std::logic_error);
     CHECK_THROWS_AS(kept->table.clear(), std::logic_error);

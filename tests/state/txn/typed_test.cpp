@@ -13,6 +13,7 @@
 #include <msgpack.hpp>
 
 #include "state/support.hpp"
+#include "support/plain_table.hpp"
 
 using namespace state_test;
 using flotilla::Command;
@@ -20,7 +21,6 @@ using flotilla::decode_key;
 using flotilla::decode_value;
 using flotilla::encode_key;
 using flotilla::encode_value;
-using flotilla::TableOf;
 
 namespace {
 
@@ -42,14 +42,13 @@ struct Named {
 };
 using Echo = std::tuple<bool, double, std::optional<int>, std::vector<std::string>, Point>;
 
-constexpr Command<std::int64_t(std::string, std::string, std::int64_t)> transfer{"transfer"};
+constexpr Command<std::int64_t(std::string, std::string, std::int64_t)> transfer{"transfer", "from", "to", "cents"};
 constexpr Command<void()> nothing{"nothing"};
 constexpr Command<std::string(std::string)> shout{"shout"};
 constexpr Command<Echo(bool, double, std::optional<int>, std::vector<std::string>, std::map<std::string, Point>)> echo{
     "echo"};
 constexpr Command<int(std::int8_t)> small{"small"};
-constexpr TableOf<std::string, std::int64_t> accounts{"accounts"};
-constexpr TableOf<std::pair<std::string, std::uint32_t>, Point> points{"points"};
+constexpr flotilla::test::PlainTable<std::string, std::int64_t> accounts{"accounts"};
 
 int runs = 0;
 
@@ -255,7 +254,7 @@ TEST_CASE("keys are sorted as their values are") {
   check_order(keys);
 }
 
-TEST_CASE("typed commands and tables have the declared types on both sides") {
+TEST_CASE("typed commands have the declared types on both sides") {
   Rig rig(typed_commands());
   CHECK(call(rig, transfer, "alice", "bob", 500) == -500);
   const auto txn = rig.read();
@@ -266,49 +265,6 @@ TEST_CASE("typed commands and tables have the declared types on both sides") {
   const auto echoed = call(rig, echo, true, 1.5, {}, {"one", "two"}, {{"here", {7, "seven"}}});
   REQUIRE(echoed);
   CHECK(*echoed == Echo(true, 1.5, {}, {"one", "two"}, {7, "seven"}));
-}
-
-TEST_CASE("a typed table is read in order, by key, and by the first part of a key") {
-  Rig rig;
-  const auto filled = rig.run([](WriteTxn& txn) {
-    auto table = points(txn);
-    table.put({"b", 300}, {3, "three"});
-    table.put({"a", 7}, {1, "one"});
-    table.put({"b", 20}, {2, "two"});
-    table.put({"bb", 1}, {4, "four"});
-    CHECK_FALSE(table.insert({"a", 7}, {}));
-    CHECK(table.insert({"c", 1}, {}));
-    CHECK(table.remove({"c", 1}));
-    auto named = TableOf<std::string, int>("named")(txn);
-    for (const char* name : {"user", "user/a", "user/b", "users"}) named.put(name, 1);
-    std::string names;
-    for (const auto& row : named.prefix("user/")) names += row.first;
-    CHECK(names == "user/auser/b");
-    return Bytes();
-  });
-  REQUIRE(filled.has_value());
-  const auto txn = rig.read();
-  const auto table = points(txn);
-  std::string order;
-  for (const auto& [key, point] : table.all()) order += point.label + " ";
-  CHECK(order == "one two three four ");
-  order.clear();
-  for (const auto& [key, point] : table.prefix("b")) order += point.label + " ";
-  CHECK(order == "two three ");
-  CHECK(points.key({"b", 20}).starts_with(points.key_prefix("b")));
-  CHECK_FALSE(points.key({"bb", 1}).starts_with(points.key_prefix("b")));
-  const auto bins = TableOf<std::pair<std::uint16_t, std::string>, int>("bins")(txn);
-  CHECK_NOTHROW(bins.prefix(65'535));
-  CHECK_THROWS_AS(bins.prefix(70'000), std::out_of_range);
-  CHECK_THROWS_AS(bins.prefix(-1), std::out_of_range);
-  order.clear();
-  for (const auto& [key, point] : table.range({"b", 21}, {"bb", 1})) order += point.label + " ";
-  CHECK(order == "three ");
-  CHECK(table.get({"b", 20}) == Point{2, "two"});
-  CHECK_FALSE(table.get({"b", 21}));
-  CHECK(table.first()->second.label == "one");
-  CHECK(table.last()->first == std::pair(std::string("bb"), std::uint32_t{1}));
-  CHECK_THROWS_AS(static_cast<void>(TableOf<std::string, Colour>("points")(txn).first()), std::runtime_error);
 }
 
 TEST_CASE("all NaNs have the same bytes") {

@@ -65,10 +65,11 @@ function field(type, node, label, prefix = `${label}.`) {
 
 function allFields(parameters, json) {
   const nodes = parseIfJson(json)?.items;
-  const fields = parameters.map((type, i) => field(type, nodes?.[i], `Argument ${i + 1}`, ''));
+  const labelOf = (i) => parameters[i].label ?? `Argument ${i + 1}`;
+  const fields = parameters.map((type, i) => field(type, nodes?.[i], labelOf(i), ''));
   const grouped = ({ element }, i) =>
     parameters.length > 1 && parameters[i].kind === 'struct'
-      ? el('fieldset', el('legend', `Argument ${i + 1}`), element)
+      ? el('fieldset', el('legend', labelOf(i)), element)
       : element;
   return { element: fields.map(grouped), read: () => `[${fields.map(({ read }) => read()).join(',')}]` };
 }

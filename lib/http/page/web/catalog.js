@@ -35,11 +35,11 @@ function tablesOf(declared, stored) {
     .sort((one, other) => one.isInternal - other.isInternal || (one.name < other.name ? -1 : 1));
 }
 
-function functionOf({ name, typed, meanings, ...stored }) {
+function functionOf({ name, typed, names, meanings, ...stored }) {
   const { parameters, result } = meanings ?? stored;
   return {
     name,
-    parameters: typed ? parameters.map(parseType) : undefined,
+    parameters: typed ? parameters.map((type, i) => ({ ...parseType(type), label: names?.[i] })) : undefined,
     result: result ? parseType(result) : undefined,
   };
 }
