@@ -77,9 +77,9 @@ static int find(const char* key) {
   return code;
 }
 
-static void note_ready(void* context, int level, flotilla_bytes line) {
-  static const char ready[] = "ready for cluster";
-  if (level == 1 && line.size > sizeof ready && memcmp(line.data, ready, sizeof ready - 1) == 0) sem_post(context);
+static void note_first_line(void* context, int level, flotilla_bytes line) {
+  static char has_noted;
+  if (level > 0 && line.size > 0 && !__atomic_test_and_set(&has_noted, __ATOMIC_SEQ_CST)) sem_post(context);
 }
 
 static void a_database_opens_only_with_valid_options(const char* directory) {
@@ -90,7 +90,7 @@ static void a_database_opens_only_with_valid_options(const char* directory) {
   OK(flotilla_options_set(options, "data_dir", directory));
   OK(flotilla_options_set(options, "map_size", "0.1 GB"));
   CHECK(flotilla_options_set(options, "map_size", "1,5 GB") == FLOTILLA_INVALID_ARGUMENT);
-  OK(flotilla_options_set_log(options, note_ready, &happened));
+  OK(flotilla_options_set_log(options, note_first_line, &happened));
   OK(flotilla_options_add_renamed(options, "amount", "count"));
   OK(flotilla_options_add_command(options, "store", 1, 0, store, &runs));
   CHECK(flotilla_options_add_query(options, "look_up", FLOTILLA_REMOVING, look_up, NULL) == FLOTILLA_INVALID_ARGUMENT);

@@ -183,8 +183,8 @@ class Timers(AdminCase):
 class Corrections(AdminCase):
     def prepared(self, version=''):
         member = self.serve(correctable(version))
-        self.call(member, 'fill', USERS)
         self.ask(member, 'migrate')
+        self.call(member, 'fill', USERS)
         return member
 
     def row(self, member, table, key):
@@ -317,7 +317,7 @@ class Corrections(AdminCase):
 class Rebuilds(AdminCase):
     def test_the_status_names_a_spoiled_index_and_its_remedy(self):
         member = self.filled('indexes')
-        member.options = '--set', 'accept_changed_schema=true'
+        member.options += '--set', 'accept_changed_schema=true'
         self.restart(member, application('changed'))
 
         def advice():

@@ -86,6 +86,12 @@ TEST_CASE("subscribers and clients get typed rows, before and after a layout") {
   CHECK(served.db.get(users, 7).value().value().tier == 9);
   CHECK_FALSE(served.client.get(users, 8).value());
   CHECK_SAYS(served.client.get(users_1, 7), "the row 7 of users cannot be read");
+}
+
+TEST_CASE("a client gets the typed error of a table") {
+  Served served(program<users_2, User>());
+  REQUIRE_OK(served.db.migrate());
+  REQUIRE_OK(served.db.call(fill, 0, 3));
   const auto duplicate = served.client.call(save, 1, "2", 0);
   CHECK(model::error_as<model::Duplicate>(duplicate.error()).value().other == "2");
 }

@@ -26,7 +26,7 @@ struct OldItem {
 };
 struct Item {
   double weight = 0;
-  int tag_count = 0;  ///< only the layout sets it
+  int tag_count = 0;
   std::optional<int> serial;
   std::vector<std::string> tags;
 };
@@ -87,6 +87,7 @@ class Trial {
     const Key at = key();
     Item item{below(7) * 0.5 - 1, 0, {}, {}};
     for (int left = below(4); left > 0; --left) item.tags.push_back(text());
+    item.tag_count = static_cast<int>(item.tags.size());
     const Action action = below(300) == 0 ? Action::clear : static_cast<Action>(below(4));
     const auto row = model_.find(at);
     const auto has_serial = [&](const auto& other) { return other.first != at && other.second.serial == item.serial; };

@@ -85,10 +85,10 @@ class MigrationDriver {
   /// the first time.
   Result<bool> drive_step(const Status::Step& step) {
     using enum Status::Step::State;
-    if (is_new(step)) has_begun_ = false;
+    const bool has_begun = begun_steps_.contains(name_of(step));
     if (std::exchange(seen_, step) != step) progressed_ = database_.now();
     // After a failure, a step that does not begin needs the one that has failed.
-    if (has_begun_ && (step.state == failed || (step.state == pending && failure_))) {
+    if (has_begun && (step.state == failed || (step.state == pending && failure_))) {
       if (!failure_) failure_.emplace(Errc::command_failed, step.failure);
       return stuck_.insert(name_of(step)).second;
     }
@@ -96,13 +96,13 @@ class MigrationDriver {
       reported_ = database_.now();
       options_.progress(step);
     }
-    if (has_begun_ && step.state == running && database_.now() - progressed_ < stall_time) return false;
+    if (has_begun && step.state == running && database_.now() - progressed_ < stall_time) return false;
     const auto timeout =
         std::chrono::ceil<std::chrono::milliseconds>(std::clamp<Span>(left(), std::chrono::seconds(1), stall_time));
     const auto called = database_.call(step_call(step, options_.rows_per_second), {.timeout = timeout});
     if (!called) return fail(called.error());
     progressed_ = database_.now();
-    return !std::exchange(has_begun_, true);
+    return begun_steps_.insert(name_of(step)).second;
   }
 
   const MigrationTarget& database_;
@@ -112,10 +112,10 @@ class MigrationDriver {
   Span reported_ = begun_;
   std::optional<Span> failing_since_;
   std::optional<Error> failure_;  ///< of the first step that has failed
+  std::set<StepName> begun_steps_;
   std::set<StepName> stuck_;
   std::size_t rebuilt_ = 0;  ///< how many of the indexes in the options have had their step begun
   Status::Step seen_;        ///< the next step in the last status
-  bool has_begun_ = false;   ///< this migration has begun seen_
 };
 
 }  // namespace

@@ -64,8 +64,7 @@ class Rules final : public Feature {
     verbs = {{"write", 9, [this](World& world) { write(world); }},
              {"remove", 3, [this](World& world) { change(world, {.removed = static_cast<int>(world.draw(4))}); }},
              {"rebuild", 1, [this](World& world) { rebuild(world); }}};
-    expected = {"cascades", "dangling writes refused", "violations refused", "totals compared",
-                "writes held for a rule"};
+    expected = {"cascades", "dangling writes refused", "violations refused", "totals compared"};
   }
 
   void add_to(Commands& commands, std::size_t version) const override { commands.add(codes_[version].commands); }

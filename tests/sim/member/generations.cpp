@@ -149,7 +149,9 @@ std::optional<Effect> effect_of(const Result<Bytes>& result) {
 std::string difference_to(const Contents& model, const ReadTxn& txn, bool may_lack_notes) {
   Contents stored;
   for (const auto& [key, item] : items_3(txn).all()) stored.items.emplace(key, item);
-  for (const auto& [key, note] : declared_notes(txn).all()) stored.notes.emplace(key, note);
+  for (const auto [bytes, note] : txn.table("notes").all()) {  // its declaration cannot read it during its drop
+    if (int key = 0; decode_key(bytes, key)) stored.notes.emplace(key, note);
+  }
   if (stored.items != model.items) return "the items differ from the model";
   if (may_lack_notes ? !std::ranges::includes(model.notes, stored.notes) : stored.notes != model.notes)
     return "the notes differ from the model";
