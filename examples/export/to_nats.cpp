@@ -65,7 +65,8 @@ class Destination {
  public:
   Destination(jsCtx* jetstream, std::string stream) : jetstream_(jetstream), stream_(std::move(stream)) {}
 
-  /// Creates the stream on the first run. An existing one keeps its settings. Returns what its last message says.
+  /// Creates the stream on the first run. An existing one keeps its settings. Returns what its last message says, or
+  /// nothing if that is gone. The consumer's own position then counts.
   Result<Progress> open(bool anew) {
     if (anew) js_DeleteStream(jetstream_, marker_.c_str(), nullptr, nullptr);
     const natsStatus found = find(stream_, sequence_);
@@ -90,7 +91,9 @@ class Destination {
       return std::string(natsMsgHeader_Get(message, name, &value) == NATS_OK ? value : "");
     };
     const std::string position = header("Flotilla-Position");
-    return position.empty() ? Progress() : Progress{header("Nats-Msg-Id"), header("Flotilla-After"), position};
+    // A work queue removes the messages that are done, so the last one that remains need not be the last one that was sent.
+    if (position.empty() || natsMsg_GetSequence(message) != sequence_) return Progress();
+    return Progress{header("Nats-Msg-Id"), header("Flotilla-After"), position};
   }
 
   /// Fails if NATS says that the stream is gone, or lacks messages that it had.

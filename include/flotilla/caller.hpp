@@ -17,6 +17,9 @@ struct Callers;
 
 namespace flotilla::model {
 
+/// What txn.caller() returns for a client without a token, on a route that admits those. No token can have this name.
+inline constexpr std::string_view visitor = "(visitor)";
+
 /// An action for which a named token needs permission. model::Rights says which ones a token has.
 struct Permission {
   enum class Kind : std::uint8_t {

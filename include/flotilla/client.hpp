@@ -47,7 +47,7 @@ struct ClientOptions {
   /// If true, the client talks only to the members in `addresses`. If false, it talks to any member of their cluster.
   bool only_these = false;
   /// A client authenticates in the same way as a member; see Options. If the members have neither a secret nor an
-  /// authority, they accept every client.
+  /// authority, they accept the programs of their own user and of root.
   std::filesystem::path secret_file = {};
   std::filesystem::path certificate_file = {};
   std::filesystem::path key_file = {};
@@ -62,13 +62,13 @@ struct ClientOptions {
   /// does so only for members of its own cluster. Use it if you reach one member, for example through a forwarded port.
   Address through = {};
   /// A named token (model/tokens.hpp). The client then needs no secret, and has only the rights of the token. With
-  /// `authority_file` alone, it uses TLS, and accepts any member whose certificate that authority has signed. Without any of the
+  /// `authority_file` alone, it uses TLS, and checks the member's certificate as `server_names` says. Without any of the
   /// files above, the token travels unencrypted. A token cannot be used with `through`.
   std::string token = {};
-  /// If this is not empty, a member's certificate must also be valid for one of these host names or IP addresses, at whichever
-  /// address the client reaches it. Set it if the authority also signs for others. It needs `authority_file`.
+  /// A member's certificate must be valid for one of these host names or IP addresses. It needs `authority_file`. Default for a
+  /// client with a token: the hosts in `addresses`, and the host at which it reaches that member.
   std::vector<std::string> server_names = {};
-  /// A file with the named token. If it can be used, it overrides `token`. The client reads it again for each connection, and when
+  /// A file with the named token, which other users must not be able to read. If it can be used, it overrides `token`. The client reads it again for each connection, and when
   /// a member refuses the token. So it keeps working after a rotation, if the file is replaced before the old token ends.
   std::filesystem::path token_file = {};
 };

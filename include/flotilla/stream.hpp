@@ -46,6 +46,15 @@ class StreamMuxImpl;
 /// First byte of the connections to a service.
 using Tag = std::uint8_t;
 
+/// Whose connections a service gets. On a port without a database, everybody is trusted.
+enum class Admit : std::uint8_t {
+  /// Those who could also be members: programs with the secret or a certificate of the cluster. If it has neither, those of
+  /// the member's own user and of root, or everybody with Options::plain_text. Other connections are closed and logged.
+  trusted,
+  /// Everybody who reaches the port. The service is public, or authenticates its clients itself.
+  anyone,
+};
+
 /// One connected byte stream. Move-only. The destructor closes it.
 ///
 /// Any thread may use it, but at most one thread may read and one may write at a time. Inside service handlers and completions,
@@ -149,7 +158,7 @@ struct StreamMuxStats {
   std::uint64_t classified = 0;        ///< connections that a service received
   std::uint64_t unknown_tag = 0;       ///< closed, because no service owns their first byte
   std::uint64_t classify_timeout = 0;  ///< closed, because they sent nothing in time
-  std::uint64_t refused = 0;           ///< closed, because of a limit on connections
+  std::uint64_t refused = 0;           ///< closed, because of a limit, or because they were not admitted
   std::uint64_t backlog_full = 0;      ///< closed, because too many streams were waiting for accept()
   std::uint64_t accept_errors = 0;     ///< failures of the operating system, such as too few file descriptors
   unsigned open = 0;                   ///< connections that are open now
@@ -175,13 +184,14 @@ class StreamMux {
   [[nodiscard]] Result<void> also_listen(const Address& address);
   /// Registers a handler for a tag. Errors: invalid_argument, if the byte is not a tag, is reserved, or already has a
   /// service; closed.
-  [[nodiscard]] Result<void> service(Tag tag, StreamHandler handler);
+  [[nodiscard]] Result<void> service(Tag tag, StreamHandler handler, Admit admit = Admit::trusted);
   /// Registers a handler for a protocol that begins with any byte of `first_bytes`. Errors: as for service().
-  [[nodiscard]] Result<void> peeked_service(std::string_view first_bytes, StreamHandler handler);
+  [[nodiscard]] Result<void> peeked_service(std::string_view first_bytes, StreamHandler handler,
+                                            Admit admit = Admit::trusted);
   /// Registers a handler for the connections that no other service claims: those that begin with a byte that a peeked
   /// service could claim, and those that send nothing within `classify_timeout`. It therefore suits protocols whose
   /// clients may be silent at first, such as Redis with pooled connections. Errors: as for service().
-  [[nodiscard]] Result<void> default_service(StreamHandler handler);
+  [[nodiscard]] Result<void> default_service(StreamHandler handler, Admit admit = Admit::trusted);
   /// Passes on the connections that Options::hold_early_connections has held, and holds no more. Call it once all services are added.
   void release_early_connections();
   /// Ends a service. Its open streams continue; new connections are closed. Its handler may still be running. To end a
@@ -189,7 +199,8 @@ class StreamMux {
   void remove_service(Tag tag);
   /// Registers a tag, and returns a listener whose accept() returns the streams of this tag. At most `backlog` streams
   /// wait for accept(). Beyond this number, new ones are closed. Errors: as for service().
-  [[nodiscard]] Result<StreamListener> listen(Tag tag, std::size_t backlog = backlog_default);
+  [[nodiscard]] Result<StreamListener> listen(Tag tag, std::size_t backlog = backlog_default,
+                                              Admit admit = Admit::trusted);
   /// Connects to an address, which may be a "unix:PATH", and sends the tag. Blocks at most for `deadline`. Errors:
   /// timeout; not_found, if nothing listens at the address; io_error, with the operating system's reason; closed;
   /// would_deadlock, inside a handler or completion.

@@ -49,10 +49,10 @@
 
 #include "flotilla/command.hpp"
 #include "flotilla/db.hpp"
-#include "flotilla/detail/passed.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/feed.hpp"
 #include "flotilla/options.hpp"
+#include "flotilla/passed.hpp"
 #include "flotilla/status.hpp"
 #include "flotilla/txn.hpp"
 #include "flotilla/types.hpp"
@@ -75,7 +75,7 @@ class Scratch {
   [[nodiscard]] Result<Bytes> command(std::string_view name, std::span<const std::string_view> args);
   /// Runs a typed command (typed.hpp). Returns what DB::call() would return.
   template <class R, class... P>
-  [[nodiscard]] Result<R> call(const Command<R(P...)>& typed, const detail::Passed<P>&... args) {
+  [[nodiscard]] Result<R> call(const Command<R(P...)>& typed, const Passed<P>&... args) {
     return typed.result(command(typed.name(), typed.arguments(args...)));
   }
   /// Returns the writes of the last command in order, or none if it failed. After pass_time(), it returns the writes of
@@ -155,7 +155,7 @@ class Cluster {
                                       std::span<const std::string_view> args);
   /// Does the same for a typed command (typed.hpp).
   template <class R, class... P>
-  [[nodiscard]] Result<R> call(std::size_t member, const Command<R(P...)>& typed, const detail::Passed<P>&... args) {
+  [[nodiscard]] Result<R> call(std::size_t member, const Command<R(P...)>& typed, const Passed<P>&... args) {
     return typed.result(command(member, typed.name(), typed.arguments(args...)));
   }
   /// Calls DB::migrate() on `member`, and lets time pass until that returns.

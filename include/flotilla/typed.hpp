@@ -47,11 +47,11 @@
 #include "flotilla/detail/key_parts.hpp"
 #include "flotilla/detail/member_names.hpp"
 #include "flotilla/detail/pack.hpp"
-#include "flotilla/detail/passed.hpp"
 #include "flotilla/detail/type_info.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/keys.hpp"
+#include "flotilla/passed.hpp"
 #include "flotilla/schema.hpp"
 #include "flotilla/selection.hpp"
 #include "flotilla/txn.hpp"
@@ -302,13 +302,9 @@ class Command<R(P...)> {
   }
 
   constexpr std::string_view name() const noexcept { return name_; }
-  CallOf<R> operator()(const detail::Passed<P>&... values) const {
-    return {name_, {detail::encode_argument<P>(values)...}};
-  }
+  CallOf<R> operator()(const Passed<P>&... values) const { return {name_, {detail::encode_argument<P>(values)...}}; }
   /// For functions that take the name and the arguments of any command, such as those of testing.hpp.
-  static Arguments arguments(const detail::Passed<P>&... values) {
-    return Arguments({detail::encode_argument<P>(values)...});
-  }
+  static Arguments arguments(const Passed<P>&... values) { return Arguments({detail::encode_argument<P>(values)...}); }
   /// Decodes what such a function returns. Error: already_applied, if the result is of another type.
   [[nodiscard]] static Result<R> result(const Result<Bytes>& called) { return detail::decode_result<R>(called); }
 

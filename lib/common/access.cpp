@@ -12,11 +12,4 @@ bool is_equal_secret(std::string_view left, std::string_view right) {
   return difference == 0;
 }
 
-bool is_this_machine(const Address& remote) {
-  const std::string_view address = remote;
-  const std::string_view host =
-      address.starts_with('[') ? address.substr(0, address.find(']') + 1) : address.substr(0, address.rfind(':'));
-  return host.starts_with("127.") || host == "[::1]" || host == "[::ffff:127.0.0.1]" || remote.starts_with("unix");
-}
-
 }  // namespace flotilla

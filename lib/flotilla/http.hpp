@@ -32,8 +32,8 @@ namespace flotilla {
 
 struct HttpOptions {
   /// Requests must have this token, in a header `Authorization: Bearer TOKEN`, or as the password that a browser asks
-  /// for. It has all rights. /healthz and /readyz need none. Empty: programs on the same machine have all rights. In both
-  /// cases, a client at any address may send a named token instead (model/tokens.hpp), and then has only its rights.
+  /// for. It has all rights. /healthz and /readyz need none. Empty: if the member has no other credential either, the
+  /// programs of its own user and of root have all rights. In both cases, a client at any address may send a named token instead (model/tokens.hpp), and then has only its rights.
   std::string token = {};
   /// Names under which this member is reached, such as "db.example.com", besides its addresses. Requests with another
   /// `Host` are refused, so that a web page on another host cannot use the browser of somebody who may.

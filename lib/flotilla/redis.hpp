@@ -144,7 +144,8 @@ class Commands {
 Commands data_types();
 
 struct Options {
-  /// Clients must send it by AUTH or HELLO. Empty: only programs on the same machine may send commands.
+  /// Clients must send it by AUTH or HELLO. Empty: they must sign in as an ACL user. If the member has no other
+  /// credential either, the programs of its own user and of root need not.
   std::string password = {};
   /// `linearizable`: a read sees everything that was written before, on any member. `local`: it may miss the newest
   /// writes of other clients, but needs no network.

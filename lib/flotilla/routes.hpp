@@ -199,7 +199,7 @@ class Request : public Calls {
   /// The IP address of the connection's other end, without a port. Behind a proxy, that is the proxy.
   const std::string& client_address() const;
 
-  /// What txn.caller() returns in the calls of this request. It is empty for a visitor, and for HttpOptions::token.
+  /// What txn.caller() returns in the calls of this request. It is model::visitor for a visitor, and empty for HttpOptions::token.
   std::string_view caller() const;
   /// The token of that caller.
   const std::string& token() const;
@@ -267,7 +267,7 @@ class Routes {
   /// For DELETE.
   Routes& remove(std::string path, Access access, Handler handler);
 
-  /// Lets handlers run these commands and queries for a visitor, with an empty txn.caller(). Any other call for a visitor
+  /// Lets handlers run these commands and queries for a visitor, with model::visitor as txn.caller(). Any other call for a visitor
   /// fails with the status 401. This opens no built-in route.
   template <class... Functions>
   Routes& allow_visitors(const Functions&... functions) {

@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "common/access.hpp"
+#include "flotilla/detail/access.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "flotilla/detail/host.hpp"
 #include "flotilla/http.hpp"
@@ -50,7 +50,7 @@ struct Connection {
   Authenticator authenticator = {};
   bool is_head = false;  ///< of the request that arrives, even if it cannot be parsed
   bool speaks_http = false;
-  bool stranger = application != nullptr || !options.token.empty() || !is_this_machine(client.stream().remote());
+  bool stranger = application != nullptr || !detail::refuse_anonymous(client.stream()).empty();
 };
 
 /// A request, and what its header has decided.
@@ -222,9 +222,10 @@ asio::awaitable<std::optional<Reply>> identify(Connection& connection, Arrival& 
   auto target = parse_target(path);
   arrival.is_malformed = !target;
   if (target) arrival.target = std::move(*target);
+  const Stream& stream = connection.client.stream();
   if (connection.application != nullptr && connection.application->owns(path)) {
     arrival.visit.emplace(Visit{connection.db, *connection.application, connection.options, request,
-                                host_in(connection.client.stream().remote())});
+                                host_in(stream.remote()), detail::refuse_credential(stream)});
     std::optional<Reply> refused = co_await admit_visit(*arrival.visit, path, connection.authenticator);
     warn_of(connection, arrival.visit->objection);
     if (!refused && !arrival.visit->is_visitor()) mark_as_known(connection);
@@ -234,8 +235,11 @@ asio::awaitable<std::optional<Reply>> identify(Connection& connection, Arrival& 
     const std::string_view method(request.method_string().data(), request.method_string().size());
     arrival.routing = find_route(method, arrival.target);
   }
-  const Admission admission = admit(request, arrival.routing.is_open, connection.client.stream().remote(),
-                                    connection.options, connection.application != nullptr);
+  const bool may_be_anonymous = connection.options.token.empty();
+  const PortRefusals refusals{detail::refuse_anonymous(stream, may_be_anonymous && is_forwarded(request)),
+                              detail::refuse_credential(stream)};
+  const Admission admission =
+      admit(request, arrival.routing.is_open, refusals, connection.options, connection.application != nullptr);
   warn_of(connection, admission.objection);
   if (admission.objection) co_return refusal(admission.objection->status, admission.objection->why);
   arrival.admitted_as = admission.as;
@@ -389,6 +393,7 @@ Result<void> start_server(DB& db, HttpOptions options, std::unique_ptr<const App
     if (!normal) return fail(normal.error());
     origin = std::move(*normal);
   }
+  if (!options.token.empty()) detail::add_client_credential(db.streams());
   auto functions = model::functions_of(db);
   if (!functions) return fail(functions.error());
   const std::shared_ptr<http::Server> server(
@@ -401,11 +406,14 @@ Result<void> start_server(DB& db, HttpOptions options, std::unique_ptr<const App
   if (!begun) return tl::unexpected(begun.error());
   const auto keeps_changes = std::make_shared<Subscription>(std::move(*begun));
   // The usual methods begin with one of these letters: CONNECT, DELETE, GET, HEAD, OPTIONS, PATCH, POST, PUT, TRACE.
-  auto served = db.streams().peeked_service("CDGHOPT", [&db = db.pinned(), server, keeps_changes](Stream stream) {
-    AsioStream client(std::move(stream));
-    const auto thread = client.get_executor();
-    boost::asio::co_spawn(thread, http::serve(db, server, std::move(client)), boost::asio::detached);
-  });
+  auto served = db.streams().peeked_service(
+      "CDGHOPT",
+      [&db = db.pinned(), server, keeps_changes](Stream stream) {
+        AsioStream client(std::move(stream));
+        const auto thread = client.get_executor();
+        boost::asio::co_spawn(thread, http::serve(db, server, std::move(client)), boost::asio::detached);
+      },
+      Admit::anyone);
   if (!served) return served;
   detail::mark_http_service(db.streams(), 'G');
   if (server->application && server->application->settings().uses_web_json)

@@ -143,7 +143,7 @@ class JsonReader {
     if (count_ == 0) check_first();
     const auto has = [this](std::string_view name) { return raw_field(name).empty() ? 0U : 1U; };
     const bool is_pair = !chooses_columns() && has("key") + has("value") == 2 &&
-                         names_.size() == 2 + has("table") + has("duplicates") + has("typed");
+                         names_.size() == 2 + has("table") + has("duplicates") + has("typed") + has(condition_field);
     if (row.table.empty() && !(is_pair && has("table") == 1))
       throw InputError("this row does not name its table. Write: import TABLE FILE");
     if (is_pair && has("table") == 1) row.table = bytes_of(raw_field("table"));
@@ -200,6 +200,8 @@ class JsonReader {
     if (!how_.table.empty() && row.table != how_.table)
       throw InputError("this row belongs to the table {}. To import all tables, write: import FILE", shown(row.table));
     row.has_duplicates = raw_field("duplicates") == "true";
+    if (const std::string_view raw = raw_field(condition_field); !raw.empty())
+      row.expected.emplace(raw == "null" ? std::nullopt : std::optional(bytes_of(raw)));
     if (std::ranges::count(how_.skipped_tables, row.table) > 0) return;
     if (table != nullptr) {
       row.key = cells_.read_whole(table->key_type(), "key", JsonView(raw_field("key")));

@@ -30,6 +30,7 @@
 #include "flotilla/model/recorded.hpp"
 #include "net/port/port.hpp"
 #include "net/tcp/socket.hpp"
+#include "net/wire/address.hpp"
 #include "schema/migration/driver.hpp"
 #include "services/change.hpp"
 
@@ -488,10 +489,16 @@ Result<Client> Client::open(ClientOptions options) {
   options.log_sink = log_sink_or_default(std::move(options.log_sink));
   std::shared_ptr<net::SecretFile> secrets;
   if (!options.secret_file.empty() || !options.certificate_file.empty() || only_verifies) {
-    auto opened =
-        net::SecretFile::open(net::CredentialFiles{options.secret_file, options.certificate_file, options.key_file,
-                                                   options.authority_file, true, options.server_names},
-                              options.log_sink);
+    net::CredentialFiles files{
+        options.secret_file, options.certificate_file, options.key_file, options.authority_file, true,
+        options.server_names};
+    // A client with a certificate of its own has an authority that signs only for members.
+    files.accepts_dialled_host = only_verifies && options.server_names.empty();
+    for (const Address& address : options.addresses) {
+      if (const auto parts = net::parse_address(address); parts && files.accepts_dialled_host)
+        files.server_names.push_back(parts->host);
+    }
+    auto opened = net::SecretFile::open(files, options.log_sink);
     if (!opened) return fail(opened.error());
     secrets = std::move(*opened);
   }

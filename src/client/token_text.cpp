@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "base/file_access.hpp"
 #include "flotilla/detail/hex.hpp"
 #include "flotilla/detail/unicode.hpp"
 #include "flotilla/detail/value_text.hpp"
@@ -75,6 +76,8 @@ Result<std::string> read_token_file(const std::filesystem::path& path) {
   std::ifstream file;
   if (std::filesystem::is_regular_file(path, ignored)) file.open(path, std::ios::binary);
   if (!file.is_open()) return fail(Errc::io_error, fmt::format("{} is no file that can be read", path.string()));
+  if (const std::string why = why_exposed(path); !why.empty())
+    return fail(Errc::invalid_argument, fmt::format("the token in {} is not secret: {}", path.string(), why));
   std::string text(std::size_t{1} << 12, '\0');
   text.resize(static_cast<std::size_t>(file.read(text.data(), std::ssize(text)).gcount()));
   const auto line = detail::utf8_text(text.substr(0, text.find('\n')));

@@ -118,6 +118,9 @@ Result<Opened> create(const Start& start, Locked locked) {
                             "members, or Options::join to enter an existing cluster",
                             options.data_dir.string()));
   }
+  if (bootstraps || (options.join.empty() && options.cluster.size() == 1)) {
+    if (auto unused = check_archive_unused(surroundings.archive_files(), options); !unused) return fail(unused.error());
+  }
   if (auto cleared = clear_unfinished(surroundings, options); !cleared) return fail(cleared.error());
   Opened opened{.lock = std::move(locked.lock), .markers = std::move(locked.markers), .is_new = true};
   opened.identity.node_id = NodeId{draw_id(random)};

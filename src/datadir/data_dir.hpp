@@ -54,6 +54,7 @@ struct Started : Opened {
   std::optional<Abstention> abstention;
   Index postponed;
   bool was_outvoted = false;
+  std::string formation_refusal;
 
   /// The newest configuration in the log, committed or not.
   raft::Configuration newest_configuration() const;
@@ -112,6 +113,8 @@ class DataDir {
   /// Stores expected_by() durably. After an error, the address is still kept in memory until the member stops.
   [[nodiscard]] Result<void> expect(const Address& caller);
   void forget_expected();
+  /// Why this member, which has started without entries, must not help to form a cluster; empty if it may.
+  const std::string& formation_refusal() const { return opened_.formation_refusal; }
   /// The addresses of the other members before `flotilla recover`.
   const std::vector<Address>& former_members() const { return opened_.markers.former_members; }
   void forget_former_members();

@@ -152,9 +152,6 @@ Result<Opened> open(const Start& start, Locked locked) {
   if (!log) return fail(log.error());
   opened.log = std::move(*log);
   if (auto held = check_not_emptied(opened.log->recovered(), options.data_dir); !held) return fail(held.error());
-  if (const auto doubt = incomplete_log_warning(opened.log->recovered(), options.data_dir)) {
-    log_line(options.log_sink, LogLevel::warning, "{}", *doubt);
-  }
   const Index first = opened.log->recovered().first_index;
   if (auto linked = state::Directory::check_link(options.data_dir, first, files); !linked) return fail(linked.error());
   auto directory = state::Directory::open(options.data_dir, true, files);

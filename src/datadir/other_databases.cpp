@@ -12,8 +12,7 @@ std::optional<std::string> name_to_keep(files::FileSystem& files, const std::fil
                                         Index last_index) {
   if (!state::Directory::is_database(leftover.filename().string())) return std::nullopt;
   const auto checkpoint = state::read_checkpoint(leftover, files);
-  // An interrupted removal leaves a database without a checkpoint.
-  if (!checkpoint && checkpoint.error() == Errc::not_found) return std::nullopt;
+  if (!checkpoint && files.list(leftover).map(&std::vector<std::string>::empty).value_or(false)) return std::nullopt;
   if (checkpoint && (checkpoint->installed || checkpoint->index <= last_index)) return std::nullopt;
   std::string name = fmt::format("{}.kept", leftover.filename().string());
   while (files.exists(leftover.parent_path() / name).value_or(false)) name += ".kept";
@@ -44,7 +43,7 @@ Result<void> remove_other_databases(files::FileSystem& files, const Options& opt
                "{} may have entries that the log lacks, so it was renamed to {}. The member runs without them",
                path.string(), *kept);
     } else if (!is_wrong) {
-      if (auto removed = files.remove(path); !removed) return removed;
+      if (auto removed = state::Directory::remove_database(path, files); !removed) return removed;
       log_line(options.log_sink, LogLevel::info, "removed {}, which was not in use", path.string());
     }
   }

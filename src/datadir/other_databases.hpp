@@ -15,7 +15,7 @@
 namespace flotilla::datadir {
 
 /// Returns the name under which a start keeps `leftover` for good, or nullopt if it may be removed. A database is kept if
-/// it has entries after `last_index` of the log that it did not receive as a snapshot, or if its checkpoint is unreadable.
+/// it has entries after `last_index` of the log that it did not receive as a snapshot, or if its checkpoint is missing or unreadable.
 std::optional<std::string> name_to_keep(files::FileSystem& files, const std::filesystem::path& leftover,
                                         Index last_index);
 

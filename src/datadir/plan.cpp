@@ -7,8 +7,8 @@
 #include "base/advice.hpp"
 #include "datadir/layout.hpp"
 #include "flotilla/detail/cause.hpp"
+#include "journal/archive.hpp"
 #include "log/recovery.hpp"
-#include "log/synced_position.hpp"
 #include "state/checkpoints/directory.hpp"
 #include "state/values/payload.hpp"
 
@@ -167,14 +167,17 @@ Result<void> check_not_emptied(const log::Log::Recovered& recovered, const std::
               detail::Cause::unusable_directory);
 }
 
-std::optional<std::string> incomplete_log_warning(const log::Log::Recovered& recovered,
-                                                  const std::filesystem::path& data_dir) {
-  if (!recovered.garbled_synced) return std::nullopt;
-  return fmt::format(
-      "{} has a wrong checksum, so it is unknown whether the log is complete. The log ends with entry {}{}. If this "
-      "member acknowledged later entries, it has lost them. Check the disk and the newest data",
-      log::synced_position_path(log_path(data_dir)), recovered.last_index.value,
-      recovered.torn_tail ? ", before an incomplete block" : "");
+Result<void> check_archive_unused(files::FileSystem& archive, const Options& options, const ClusterId& own) {
+  if (options.journal_dir.empty()) return {};
+  auto clusters = journal::list_clusters(archive, options.journal_dir).value_or(std::vector<ClusterId>());
+  std::erase(clusters, own);
+  if (clusters.empty()) return {};
+  return fail(
+      Errc::wrong_cluster,
+      fmt::format("{0} has no data, but its archive {1} has that of the cluster {2}, so this member forms no new one. "
+                  "If its disk is not mounted, mount it. If all disks are lost, run `flotilla restore {1} {0}` with "
+                  "an empty directory. For a new database, name another archive",
+                  options.data_dir.string(), options.journal_dir.string(), clusters.front().text()));
 }
 
 Error removed(const std::filesystem::path& data_dir) {

@@ -75,9 +75,8 @@ Result<void> check_unfinished(files::FileSystem& files, const std::filesystem::p
 Result<void> check_parts(files::FileSystem& files, const std::filesystem::path& data_dir);
 /// Returns `damaged` if the log has no block.
 Result<void> check_not_emptied(const log::Log::Recovered& recovered, const std::filesystem::path& data_dir);
-/// Returns a warning if the recovery of the log could not check that no entries are missing at its end.
-std::optional<std::string> incomplete_log_warning(const log::Log::Recovered& recovered,
-                                                  const std::filesystem::path& data_dir);
+/// For a member without entries. Returns `wrong_cluster` if Options::journal_dir has another cluster than `own`.
+Result<void> check_archive_unused(files::FileSystem& archive, const Options& options, const ClusterId& own = {});
 inline constexpr std::string_view after_removal =
     "To come back, it needs an empty directory. But if nobody has removed it, another directory has replaced it at its "
     "address, for example while its disk was not mounted. Then use that directory, because it has newer data";

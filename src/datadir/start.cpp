@@ -76,6 +76,10 @@ Result<DataDir> start(const Surroundings& surroundings, const Options& options, 
     if (auto tidied = remove_other_databases(surroundings.files, options, *started, started->needs_copy.has_value());
         !tidied)
       return fail(tidied.error());
+    if (!started->log->last_index() && !options.cluster.empty()) {
+      const auto unused = check_archive_unused(surroundings.archive_files(), options, started->identity.cluster_id);
+      if (!unused) started->formation_refusal = unused.error().message();
+    }
     warn_about_other_databases(surroundings.files, options, *started);
     return DataDir(surroundings.files, options, std::move(*started));
   }

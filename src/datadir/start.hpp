@@ -28,6 +28,8 @@ struct Surroundings {
   std::uint64_t wall_clock = UINT64_MAX;         ///< microseconds since the epoch; only a member that will run needs it
   std::uint64_t deferred_rows_min = UINT64_MAX;  ///< see check_program()
   state::buffer::Automatic buffer = {};
+
+  files::FileSystem& archive_files() const { return archive != nullptr ? *archive : files; }
 };
 
 /// Opens Options::data_dir and begins a new run of its member. If the directory holds no member yet, it creates one.

@@ -329,8 +329,8 @@ StreamMux& DB::streams() {
   static StreamMux closed(nullptr);
   return impl_ ? impl_->streams() : closed;
 }
-Result<void> DB::service(Tag tag, StreamHandler handler) {
-  return streams().service(tag, std::move(handler));
+Result<void> DB::service(Tag tag, StreamHandler handler, Admit admit) {
+  return streams().service(tag, std::move(handler), admit);
 }
 Result<void> DB::close() {
   return impl_ ? impl_->close() : Result<void>(fail(moved_from()));

@@ -193,7 +193,7 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
                             .service_threads = options.service_threads,
                             .dial = options.dial,
                             .log_sink = options.log_sink},
-                           failed, std::move(secrets));
+                           failed, std::move(secrets), net::reserved_for_members, options.plain_text);
   threads_ = std::make_unique<Threads>(failed, *port_);
   const auto for_archive = [&](std::optional<db::ThreadExecutor>& executor) -> Executor& {
     return options.journal_dir.empty() ? threads_->journal : executor.emplace(threads_->journal_pool);

@@ -10,6 +10,7 @@
 #include "db/threads/replay_thread.hpp"
 #include "repair/history.hpp"
 #include "repair/restore.hpp"
+#include "repair/restored_access.hpp"
 
 namespace flotilla {
 namespace {
@@ -66,6 +67,14 @@ Result<Replayed> replay_here(const ReplayOptions& options, const Commands& comma
     auto made = make_database(**history, directory, commands, options.map_size);
     if (!made) return fail(made.error());
     replayed = *made;
+    const bool omits_entries = replayed.index < (*history)->last_index();
+    history->reset();  // it has the spool of the new directory open
+    const auto amended =
+        repair::RestoredAccess::of(surroundings.files, directory).and_then([&](repair::RestoredAccess access) {
+          if (omits_entries) access.suspend();
+          return access.apply(surroundings.files, options.new_dir, directory);
+        });
+    if (!amended) return fail(amended.error());
     return static_cast<std::uint64_t>(replayed.time.time_since_epoch().count());
   };
   if (auto made = repair::make_cluster(surroundings, options.new_dir, "replay", make); !made) return fail(made.error());

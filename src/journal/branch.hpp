@@ -63,6 +63,8 @@ struct Branch {
   std::vector<DivergentChain> divergent_chains = {};
   /// Set if the database has since gone on with another branch, which has the same entries up to this one.
   std::optional<Index> abandoned_after = {};
+  /// With `abandoned_after`: a log time by which that had happened, unless the entries show exactly when.
+  std::optional<std::uint64_t> abandoned_by = {};
   /// A chain with Chain::is_mixed whose writers never noticed that. Entries after its end may be of either history.
   std::optional<Chain> mixed = {};
 

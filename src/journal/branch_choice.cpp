@@ -177,9 +177,15 @@ std::optional<std::uint64_t> first_time_after(FingerprintReader& fingerprints, c
   return std::nullopt;
 }
 
+struct Whereabouts {
+  bool is_on_other = false;
+  std::optional<std::uint64_t> next_move = {};  ///< see Branch::abandoned_by
+};
+
 /// Whether the database was on `other` rather than on `branch` at this log time. It can have moved between the two
 /// several times. The succession gives the order of these moves, and the times only say which of them had happened.
-bool was_on_other(FingerprintReader& fingerprints, const Branch& branch, const Branch& other, std::uint64_t time) {
+Whereabouts whereabouts(FingerprintReader& fingerprints, const Branch& branch, const Branch& other,
+                        std::uint64_t time) {
   struct Move {
     BranchSide::Statement statement;
     const Branch* to;
@@ -189,7 +195,7 @@ bool was_on_other(FingerprintReader& fingerprints, const Branch& branch, const B
   std::vector<Move> moves;
   for (const BranchSide::Statement& one : side.statements()) moves.push_back({one, &branch});
   for (const BranchSide::Statement& one : other_side.statements()) moves.push_back({one, &other});
-  if (moves.empty()) return false;
+  if (moves.empty()) return {};
   // One member's records are enough, and each of them names more chains than the one before.
   const NodeId member = moves.front().statement.chain->member;
   std::erase_if(moves, [&](const Move& move) { return move.statement.chain->member != member; });
@@ -200,10 +206,17 @@ bool was_on_other(FingerprintReader& fingerprints, const Branch& branch, const B
   const auto exact = side.differing() == side.shared().next() ? first_time_after(fingerprints, *first.to, side.shared())
                                                               : std::nullopt;
   const Branch* live = first.to == &branch ? &other : &branch;
+  std::optional<std::uint64_t> next_move;
   for (const Move& move : moves) {
-    if (exact && rank(move) == rank(first) ? *exact <= time : move.statement.other->time < time) live = move.to;
+    const bool is_exact = exact && rank(move) == rank(first);
+    if (is_exact ? *exact <= time : move.statement.other->time < time) {
+      live = move.to;
+      next_move.reset();
+    } else if (!is_exact && !next_move && move.to != live) {
+      next_move = move.statement.other->time;
+    }
   }
-  return live == &other;
+  return {live == &other, next_move};
 }
 
 Error conflict_error(const std::string& archive, const std::vector<const Branch*>& branches) {
@@ -270,11 +283,16 @@ Result<Branch> live_branch(files::FileSystem& files, const std::string& archive,
                    [&](const Branch* one) { return is_undecided(*live, *one); }))
     return fail(conflict_error(archive, remaining));
   const Branch* chosen = live;
+  std::optional<std::uint64_t> abandoned_by;
   for (const Branch* const one : *allowed) {
-    if (time && std::ranges::count(remaining, one) == 0 && was_on_other(fingerprints, *chosen, *one, *time))
+    if (!time || std::ranges::count(remaining, one) > 0) continue;
+    if (const Whereabouts then = whereabouts(fingerprints, *chosen, *one, *time); then.is_on_other) {
       chosen = one;
+      abandoned_by = then.next_move;
+    }
   }
   Branch result = *chosen;
+  result.abandoned_by = abandoned_by;
   if (chosen != live) result.abandoned_after = BranchSide(*chosen, *live).shared();
   if (folder.empty() || result.chains.front().is_mixed) result.mixed = find_mixed(*chains);
   result.divergent_chains.clear();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <utility>
 
 #include <fmt/format.h>
@@ -42,7 +43,9 @@ std::optional<std::vector<Status::Consumer>> consumers_of(const state::Store& st
   if (table == catalog->end()) return all;
   state::buffer::MergedPairs pairs;
   const auto txn = database->read_applied(pairs);
+  std::set<std::string> others;
   const auto add = [&](const KeyValue& pair) {
+    if (pair.first.starts_with('/')) others.emplace(pair.first);
     const auto row = state::decode_consumer(pair.second);
     if (!row) return true;
     const LogTime now = std::max(row->acknowledged, LogTime(std::chrono::microseconds(store.machine().applied_time())));
@@ -52,7 +55,12 @@ std::optional<std::vector<Status::Consumer>> consumers_of(const state::Store& st
                    .failure = changed_replay_error(pair.first, Index{row->position}, row->acknowledged, lineage)});
     return true;
   };
-  return txn && pairs.each(table->second.dbi, {}, add) == 0 ? std::optional(std::move(all)) : std::nullopt;
+  if (!txn || pairs.each(table->second.dbi, {}, add) != 0) return std::nullopt;
+  for (Status::Consumer& consumer : all) {
+    if (others.contains(state::restore_mark_key(consumer.name)))
+      consumer.failure = state::restored_consumer(consumer.name);
+  }
+  return all;
 }
 
 }  // namespace flotilla::journal

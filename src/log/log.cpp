@@ -431,7 +431,6 @@ std::unique_ptr<Log> Log::read_only(files::FileSystem& files, const LogOptions& 
                               .last_index = chain.map.last_index(),
                               .last_term = chain.map.last_term(),
                               .torn_tail = chain.torn,
-                              .garbled_synced = chain.garbled_synced,
                               .marks = chain.marks,
                               .blocks = chain.number};
   return log;

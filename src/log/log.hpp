@@ -34,8 +34,7 @@ class Log {
     Index first_index;  ///< the oldest entry; last_index + 1 in an empty log
     Index last_index;
     Term last_term;
-    bool torn_tail = false;       ///< recovery cut off blocks that were never known to be durable
-    bool garbled_synced = false;  ///< the file `synced` was unreadable, so the log may have lost its end unnoticed
+    bool torn_tail = false;  ///< recovery cut off blocks that were never known to be durable
     /// The marks of all blocks and of the last note_applied(), in ascending order of their indexes.
     std::vector<DigestAt> marks;
 

@@ -140,16 +140,17 @@ class Walker {
   Result<void> read_synced(SyncedFile file) {
     if (file == SyncedFile::none) return {};
     const Result<SyncedPosition> synced = read_synced_position(files_, options_.directory);
-    if (!synced && synced.error() == Errc::not_found) {
+    if (!synced && (synced.error() == Errc::not_found || synced.error() == Errc::damaged)) {
       chain_.lacks_synced = true;
       if (file == SyncedFile::optional) return {};
-      return fail(Errc::damaged,
-                  fmt::format("{} is missing or too short, so this may be an incomplete copy. {}",
-                              synced_position_path(options_.directory), advice()),
-                  detail::Cause::unusable_directory);
+      return fail(
+          Errc::damaged,
+          fmt::format("{} {}. {}", synced_position_path(options_.directory),
+                      synced.error() == Errc::damaged ? "has a wrong checksum, so the log may have lost its end"
+                                                      : "is missing or too short, so this may be an incomplete copy",
+                      advice()),
+          detail::Cause::unusable_directory);
     }
-    chain_.garbled_synced = !synced && synced.error() == Errc::damaged;
-    if (chain_.garbled_synced) return {};
     if (!synced) return fail(synced.error());
     synced_ = *synced;
     return {};
@@ -373,7 +374,7 @@ class Walker {
     }
     durable_through = std::max(durable_through, synced_.number);
     if (durable_through > chain_.number) return too_short(durable_through);
-    if ((chain_.garbled_synced || chain_.lacks_synced) && written_whole_) {
+    if (chain_.lacks_synced && written_whole_) {
       return damage(
           segments_[end_segment_], end_offset_,
           fmt::format(

@@ -40,8 +40,7 @@ struct Chain {
   std::uint64_t end_offset = 0;      ///< where the chain ends in the last of `segments`, unless it is torn
   bool torn = false;                 ///< the chain is followed by something other than zeros
   bool idle = false;                 ///< the newest block changed nothing
-  bool lacks_synced = false;         ///< the file `synced` is missing, so the log may have lost its end unnoticed
-  bool garbled_synced = false;       ///< its checksum is wrong, which has the same consequence
+  bool lacks_synced = false;  ///< the file `synced` is missing or damaged, so the log may have lost its end unnoticed
   struct Place {
     std::uint64_t number = 0;
     std::uint64_t segment = 0;

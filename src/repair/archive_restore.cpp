@@ -11,6 +11,7 @@
 #include "journal/consumers.hpp"
 #include "journal/spool.hpp"
 #include "raft/quorum.hpp"
+#include "repair/later_records.hpp"
 #include "repair/restore.hpp"
 #include "state/store.hpp"
 #include "state/values/digest.hpp"
@@ -76,6 +77,21 @@ class ArchiveRestorer {
     return state::write_checkpoint(directory, checkpoint, true, files_).map([&] { return moment; });
   }
 
+  /// Returns the last entry of the database, which is after `moment` if something has changed.
+  Result<DigestAt> restrict_access(const std::filesystem::path& data_dir, const std::filesystem::path& directory,
+                                   RestoredMoment& moment) const {
+    if (wanted_.is_only_read) return moment.last;
+    auto access = RestoredAccess::of(files_, directory, wanted_.restrict_user);
+    if (!access) return fail(access.error());
+    const RestoredPoint point{wanted_.archive, wanted_.cluster, moment.last.index, moment.time};
+    const auto restrict_by = [&](const state::EffectRecord& record) { access->restrict_by(record); };
+    if (access->has_credentials() && !each_later_record(files_, point, branch_, restrict_by)) access->suspend();
+    moment.restricted = access->restricted();
+    return access->apply(files_, data_dir, directory).map([&](const auto& amended) {
+      return amended.value_or(moment.last);
+    });
+  }
+
  private:
   /// A volume records a confirmation only some time after the entry. So an entry also counts as confirmed if the chains
   /// of a majority of the voters have it.
@@ -92,6 +108,15 @@ class ArchiveRestorer {
   /// archive does not show which side is right.
   Result<void> check_branch_choice(const state::Applied& applied) const {
     const auto warn = [&](std::string text) { wanted_.on_unusable({Errc::diverged, std::move(text)}); };
+    // Only its next entry shows that an abandoned branch was still live at the target time, and not if a clock has leaped.
+    if (next_time_ > branch_.abandoned_by.value_or(UINT64_MAX)) {
+      return fail(
+          Errc::diverged,
+          fmt::format("the archive does not show which branch was live at that time. The database has left one after "
+                      "its entry {}, but a wrong clock hides when. Nothing was restored. For that branch, add "
+                      "--branch {}. For the live one, name a later time, or an entry with --index",
+                      applied.index.value, chains_.front().folder()));
+    }
     const bool is_end_confirmed = is_confirmed(applied.index, applied.configuration);
     for (const journal::Branch::DivergentChain& divergent : branch_.divergent_chains) {
       if (divergent.first > applied.index) continue;
@@ -198,7 +223,10 @@ class ArchiveRestorer {
     std::vector<raft::Entry> entries;
     volume.each([&](Index index, const state::EffectRecord& record, std::string_view bytes) {
       if (index <= store.applied().index) return true;
-      if (record.time > target_.time) target_.last = Index{index.value - 1};
+      if (record.time > target_.time) {
+        target_.last = Index{index.value - 1};
+        next_time_ = record.time;
+      }
       if (index > chain_->usable(target_.last)) return false;
       entries.push_back({.term = std::max(record.term, store.applied().term),
                          .index = index,
@@ -225,6 +253,7 @@ class ArchiveRestorer {
   const std::vector<Chain>& chains_ = branch_.chains;
   const ArchiveFile newest_;
   ArchiveFile target_;            ///< the restore includes no entry after this index or this time
+  std::uint64_t next_time_ = 0;   ///< of the first record after a target time
   const Chain* chain_ = nullptr;  ///< the chain of the file that was read last
 };
 
@@ -236,15 +265,18 @@ Result<RestoredMoment> restore_moment(const datadir::Surroundings& surroundings,
   if (!branch) return fail(branch.error());
   ArchiveRestorer restorer(surroundings.files, wanted, std::move(*branch));
   RestoredMoment moment;
+  DigestAt last;
   const auto make_database = [&](const std::filesystem::path& directory) {
-    return restorer.run(data_dir, directory).map([&](const RestoredMoment& reached) {
-      return (moment = reached).time;
-    });
+    return restorer.run(data_dir, directory)
+        .and_then([&](const RestoredMoment& reached) {
+          return restorer.restrict_access(data_dir, directory, moment = reached);
+        })
+        .map([&](const DigestAt& amended) { return last = amended, moment.time; });
   };
-  // The new cluster's id depends only on the restored entry and the old cluster. So members that restore the same entry
+  // The new cluster's id depends only on the data and the old cluster. So members that restore the same entry
   // form one cluster, whichever backups they started from.
   const auto origin = [&] {
-    return state::next_digest(moment.last.digest ^ wanted.cluster.high, moment.last.index, {0, wanted.cluster.low});
+    return state::next_digest(last.digest ^ wanted.cluster.high, last.index, {0, wanted.cluster.low});
   };
   return make_cluster(surroundings, data_dir, "restore", make_database, origin).map([&] { return moment; });
 }

@@ -10,6 +10,7 @@
 
 #include "base/digest_at.hpp"
 #include "datadir/start.hpp"
+#include "repair/restored_access.hpp"
 
 namespace flotilla::repair {
 
@@ -25,12 +26,15 @@ struct ArchiveRestore {
   std::function<void(const Error&)> on_unusable = [](const Error&) {};
   std::size_t map_bytes = Options().map_size;  ///< the minimum size of LMDB's map
   std::string branch = {};                     ///< a folder of the branch to follow; see journal::live_branch()
+  RestrictUser restrict_user = {};
+  bool is_only_read = false;  ///< no member will start there, so the tokens and consumers stay as they were
 };
 
 struct RestoredMoment {
   DigestAt last;
   std::uint64_t time = 0;
-  Index backup;  ///< the entry of the backup from which the restore started
+  Index backup;                              ///< the entry of the backup from which the restore started
+  std::vector<std::string> restricted = {};  ///< see RestoredAccess::restricted()
 };
 
 /// Like restore(), but from an archive. It recomputes the digest of each entry, and compares it with the recorded one.

@@ -188,13 +188,12 @@ class Examiner {
     found_.log = log_->recovered();
     found_.lacks_synced = chain->lacks_synced;
     if (auto held = datadir::check_not_emptied(*found_.log, dir()); !held) problem("log", held.error());
-    if (const auto doubt = datadir::incomplete_log_warning(*found_.log, dir())) then("warns: {}", *doubt);
     if (!chain->torn) return;
     const bool some = !chain->segments.empty();
     const std::uint64_t segment = some ? chain->segments.back().id : chain->dead.front().id;
     found_.torn_tail = Examination::TornTail{log::segment_name(segment), some ? chain->end_offset : 0};
     then("cuts off the torn tail of the log{}",
-         chain->garbled_synced ? "" : ": a write that was interrupted, and was never acknowledged");
+         chain->lacks_synced ? "" : ": a write that was interrupted, and was never acknowledged");
   }
 
   bool look_at_directory() {

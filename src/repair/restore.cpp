@@ -9,6 +9,7 @@
 #include "datadir/layout.hpp"
 #include "journal/lineage.hpp"
 #include "journal/spool.hpp"
+#include "repair/restored_access.hpp"
 #include "state/checkpoints/directory.hpp"
 #include "state/copies/snapshot.hpp"
 
@@ -110,13 +111,15 @@ Result<state::Backup> restore(const datadir::Surroundings& surroundings, const s
                               const std::filesystem::path& data_dir, const state::OnRead& progress) {
   auto backup = state::read_backup(surroundings.files, file);
   if (!backup) return backup;
+  std::uint64_t origin = backup->hash.high;
   const auto make_database = [&](const std::filesystem::path& directory) -> Result<std::uint64_t> {
     return unpack(surroundings.files, file, *backup, directory, progress)
+        .and_then([&] { return suspend_access(surroundings.files, data_dir, directory); })
+        .map([&](const std::optional<DigestAt>& amended) { origin ^= amended ? amended->digest : 0; })
         .and_then([&] { return record_restore(surroundings.files, data_dir, *backup); })
         .map([&] { return backup->time; });
   };
-  if (auto made = make_cluster(surroundings, data_dir, "restore", make_database, [&] { return backup->hash.high; });
-      !made)
+  if (auto made = make_cluster(surroundings, data_dir, "restore", make_database, [&] { return origin; }); !made)
     return fail(made.error());
   return backup;
 }

@@ -15,7 +15,8 @@ namespace flotilla::repair {
 
 /// Creates in `data_dir` the only member of a new cluster, with the data of the backup `file`. The directory must be
 /// empty or missing, or hold what an interrupted restore has left. The new cluster keeps the results of named
-/// requests, but begins without the members and sessions of the old cluster.
+/// requests, but begins without the members and sessions of the old cluster. Its tokens are suspended; see
+/// restored_access.hpp.
 ///
 /// A crash leaves the complete member, an empty directory, or one that a start refuses until this is repeated. After an
 /// error, the directory is empty except for its lock. Errors: invalid_argument if `data_dir` is not empty; those of

@@ -1,17 +1,15 @@
 #include "repair/time_reset.hpp"
 
-#include <array>
-#include <memory>
+#include <map>
 #include <set>
 #include <string>
 
 #include <fmt/ranges.h>
 
 #include "base/printable.hpp"
-#include "journal/consumers.hpp"
-#include "journal/journal.hpp"
+#include "repair/amendment.hpp"
 #include "repair/restore.hpp"
-#include "state/store.hpp"
+#include "repair/restored_access.hpp"
 #include "state/time_reset.hpp"
 
 namespace flotilla::repair {
@@ -35,58 +33,16 @@ Result<void> move_own_times(files::FileSystem& files, const std::filesystem::pat
                           fmt::join(undecided, ", "), reset.span / 1'000'000));
 }
 
-/// Records the effects of the following entries in the spool, from which the new member archives them. Consumers read
-/// every entry, so they could not get past those that no journal has. Returns nullptr if there are none.
-Result<std::unique_ptr<journal::Journal>> begin_spooling(files::FileSystem& files,
-                                                         const std::filesystem::path& data_dir, state::Store& store) {
-  if (!journal::has_had_consumers(store)) return nullptr;
-  Options options;
-  options.data_dir = data_dir;
-  const state::Applied& applied = store.applied();
-  auto journal = journal::Journal::open(
-      files, options, {.applied = {applied.index, applied.digest}, .log_end = applied.index, .time = applied.time});
-  if (journal) store.machine().record_effects((*journal)->backlog());
-  return journal;
-}
-
-/// Runs each batch as a command, which keeps the checksums of the tables right. The entries of these commands are made
-/// up here, and are in no log.
-Result<void> move_table_times(files::FileSystem& files, const std::filesystem::path& data_dir,
-                              const std::filesystem::path& directory, std::size_t map_bytes, const TimeReset& reset) {
-  constexpr std::string_view name = "move_times";
-  Commands commands;
-  commands.add(std::string(name),
-               [&](WriteTxn& txn, const Args& args) { return reset.move_stored_times(txn, args[0]); });
-  Result<std::unique_ptr<journal::Journal>> journal;  // it must outlive the store
-  const auto store = state::Store::open(
-      {.directory = directory, .map_size = map_bytes, .verify_bytes_max = 0, .log_sink = {}, .files = &files},
-      commands);
-  if (!store) return fail(store.error());
-  journal = begin_spooling(files, data_dir, **store);
-  if (!journal) return fail(journal.error());
-  Bytes from;
-  do {
-    const state::Applied& applied = (*store)->applied();
-    const std::array<std::string_view, 1> args = {from};
-    raft::Entry entry{.term = applied.term,
-                      .index = applied.index.next(),
-                      .type = raft::EntryType::command,
-                      .time = applied.time,
-                      .payload = state::encode_command({}, 0, name, args)};
-    raft::seal(entry);
-    const auto outcomes = (*store)->apply({&entry, 1});
-    if (!outcomes) return fail(outcomes.error());
-    const Result<Bytes>& result = outcomes->at(0).result;
-    if (!result) return fail(result.error());
-    from = *result;
-    if (auto spooled = *journal ? (*journal)->spool((*journal)->backlog().seal()) : Result<void>(); !spooled)
-      return spooled;
-  } while (!from.empty());
-  if (auto taken = (*store)->disk().checkpoint(); !taken) return taken;
-  state::Checkpoint checkpoint = (*store)->disk().last_checkpoint();
-  (*store)->close();
-  checkpoint.installed = true;  // the log begins after it
-  return state::write_checkpoint(directory, checkpoint, true, files);
+Result<DigestAt> move_table_times(files::FileSystem& files, const std::filesystem::path& data_dir,
+                                  const std::filesystem::path& directory, const TimeReset& reset) {
+  std::map<Index, Bytes> starts;  // of each entry's batch, because a command may run twice
+  return amend(files, data_dir, directory, [&](WriteTxn& txn) {
+    starts.erase(txn.index().previous());
+    return reset.move_stored_times(txn, starts[txn.index()]).map([&](const Bytes& next) {
+      starts[txn.index().next()] = next;
+      return !next.empty();
+    });
+  });
 }
 
 }  // namespace
@@ -101,8 +57,9 @@ Result<void> restore_earlier(const datadir::Surroundings& surroundings, const st
   return make_cluster(surroundings, data_dir, "restore", [&](const std::filesystem::path& directory) {
     return unpack(files, file, backup, directory, progress)
         .and_then([&] { return move_own_times(files, directory, map_bytes, reset); })
-        .and_then([&] { return move_table_times(files, data_dir, directory, map_bytes, reset); })
-        .and_then([&] { return record_restore(files, data_dir, backup); })
+        .and_then([&] { return move_table_times(files, data_dir, directory, reset); })
+        .and_then([&](const DigestAt&) { return suspend_access(files, data_dir, directory); })
+        .and_then([&](const auto&) { return record_restore(files, data_dir, backup); })
         .map([&] { return backup.time - reset.span; });
   });
 }

@@ -139,7 +139,8 @@ Result<Bytes> Scratch::command(std::string_view name, std::span<const std::strin
 void Scratch::set_caller(std::string_view name) {
   parts_->caller.clear();
   parts_->secret.reset();
-  if (name.empty()) return;
+  if (name == model::visitor) parts_->caller = name;
+  if (name.empty() || name == model::visitor) return;
   const auto run = [this](std::string_view which, const std::vector<std::string>& args) {
     const auto made = command(which, std::vector<std::string_view>(args.begin(), args.end()));
     if (!made) throw std::runtime_error(made.error().message());

@@ -18,8 +18,11 @@ test('cli_lmdb', find_program('lmdb_test.py'), args: flotilla_program, depends: 
   env: {'OTHER_LMDB': other_lmdb.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}, suite: sanitized ? 'system' : 'process', timeout: 120)
 fatal_commands = executable('fatal_commands', 'fatal_commands.cpp', link_with: cli_lib, include_directories: lib_include,
   dependencies: db_dep)
+own_services = executable('own_services', 'own_services.cpp', link_with: cli_lib, include_directories: lib_include, dependencies: db_dep)
 test('cli_services', find_program('services_test.py'), env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'process', timeout: 120,
-  args: executable('own_services', 'own_services.cpp', link_with: cli_lib, include_directories: lib_include, dependencies: db_dep))
+  args: own_services)
+test('cli_access', find_program('access_test.py'), args: [flotilla_program, own_services], suite: 'process', timeout: 180,
+  env: {'PYTHONDONTWRITEBYTECODE': '1', 'TEST_APT': 'iproute2 openssl procps util-linux'})
 test('cli_skip', find_program('skip_test.py'), args: fatal_commands, suite: 'process', timeout: 180, priority: 2)
 test('cli_decisions', find_program('decisions_test.py'), args: fatal_commands, env: {'PYTHONDONTWRITEBYTECODE': '1'},
   suite: 'process', timeout: 180, priority: 2)
@@ -34,7 +37,7 @@ test('cli_typed_rows', find_program('typed_rows_test.py'), args: [flotilla_progr
 test('cli_callers', find_program('callers_test.py'), args: [flotilla_program, declared_tables],
   env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'process', timeout: 180)
 foreach name, programs : {'admin': declared_tables, 'row_files': declared_tables, 'transfers': declared_tables,
-    'values': declared_tables, 'rules': declared_tables, 'settings': [], 'table_file': []}
+    'values': declared_tables, 'rules': declared_tables, 'after_restore': [], 'settings': [], 'table_file': []}
   test('cli_' + name, find_program(name + '_test.py'), args: [flotilla_program, programs],
     env: {'PYTHONDONTWRITEBYTECODE': '1', 'SANITIZED': sanitized ? '1' : ''}, suite: 'process', timeout: 180)
 endforeach

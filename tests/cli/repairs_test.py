@@ -69,14 +69,14 @@ class Repairs(ProgramCase):
         self.assertIn(b'unfinished_recover', ran.stderr)
         self.assertEqual(self.program.attempt('doctor', member.directory).returncode, 1)
 
-    def test_a_member_with_a_garbled_synced_starts_with_a_warning(self):
+    def test_a_member_with_a_garbled_synced_starts_only_after_a_recovery(self):
         member = self.member('garbled')
         member.kill()
         (member.directory / 'log/synced').write_bytes(b'?' * 68)
-        self.assertIn('may have lost its end', self.program.run('doctor', member.directory))
+        self.assertIn('may have lost its end', self.refusal('serve', member.directory))
+        self.assertIn('log/synced is missing or damaged', self.program.run('recover', '--yes', member.directory))
         member.start(self.program)
         member.wait()
-        self.assertIn('log/synced has a wrong checksum', member.log.read_text())
 
     def salvage(self, member):
         self.assertIn('flotilla recover', ' '.join(self.program.attempt('doctor', member.directory).stdout.split()))

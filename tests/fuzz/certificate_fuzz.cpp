@@ -191,9 +191,9 @@ void shake_hands(Decoder& in) {
     if (wire.handler != nullptr && !bytes.empty()) wire.handler->on_data(bytes);
     scheduler.run_for(Duration(0));
   }
-  if (member.connection.trusted()) check(proves_membership(own.get()));
-  if (der(own.get()) == world().bytes[World::member]) check(member.connection.trusted());
-  if (member_dials) check(member.accepts == member.connection.trusted());
+  if (member.connection.peer().has_secret) check(proves_membership(own.get()));
+  if (der(own.get()) == world().bytes[World::member]) check(member.connection.peer().has_secret);
+  if (member_dials) check(member.accepts == member.connection.peer().has_secret);
 }
 
 /// A running member reads each file again. It goes on with what it had, or with what it can use.

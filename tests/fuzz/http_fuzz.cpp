@@ -68,10 +68,10 @@ void header(std::string_view text) {
   using As = http::Admission::As;
   HttpOptions options{.token = "", .hosts = {"db.example"}, .origins = {"https://shop.example"}};
   const bool is_listed = field("Origin") == options.origins[0];
-  check(http::admit(request, false, "192.0.2.1:1", options).as != As::application);
-  if (is_listed) check(http::admit(request, false, "127.0.0.1:1", options).as != As::application);
+  check(http::admit(request, false, {"a stranger"}, options).as != As::application);
+  if (is_listed) check(http::admit(request, false, {}, options).as != As::application);
   options.token = "token";
-  const http::Admission admission = http::admit(request, false, "192.0.2.1:1", options);
+  const http::Admission admission = http::admit(request, false, {"a stranger"}, options);
   check(admission.objection.has_value() == (admission.as == As::stranger));
   if (admission.objection) return;
 

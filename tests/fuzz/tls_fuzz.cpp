@@ -40,7 +40,7 @@ struct Member final : net::ConnectionHandler {
   }
   void on_data(std::string_view bytes) override {
     check(!bytes.empty() && !is_over);
-    if (!connection->trusted()) return;
+    if (!connection->peer().has_secret) return;
     received += bytes;
     check(other->sent.starts_with(received));
     if (received.size() > 40'000) connection.reset();  // inside its own event
@@ -48,7 +48,7 @@ struct Member final : net::ConnectionHandler {
   void on_end() override {
     check(!is_over);
     is_over = true;
-    if (connection->trusted()) check(other->sent == received);  // only the other member can end the stream
+    if (connection->peer().has_secret) check(other->sent == received);  // only the other member can end the stream
   }
   void on_closed(const Error&) override { connection.reset(); }
   void send(std::size_t count) {
@@ -63,7 +63,7 @@ struct Member final : net::ConnectionHandler {
     if (is_talking()) connection->finish();
     has_finished = true;
   }
-  bool is_talking() const { return connection && is_up && connection->trusted() && !has_finished; }
+  bool is_talking() const { return connection && is_up && connection->peer().has_secret && !has_finished; }
 
   std::unique_ptr<net::TlsConnection> connection;
   const Member* other = nullptr;

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "flotilla/model/consumers.hpp"
+#include "flotilla/model/tokens.hpp"
 #include "lifecycle/world.hpp"
 #include "testing/machine.hpp"
 #include "testing/temp_dir.hpp"
@@ -94,7 +95,7 @@ class ArchivedCluster {
   /// Starts the members that are down, and waits until all vote and have caught up.
   void revive() {
     Commands commands;
-    commands.add(model::consumers).add("ping", [](WriteTxn&, const Args&) { return Bytes(); });
+    commands.add(model::consumers, model::tokens).add("ping", [](WriteTxn&, const Args&) { return Bytes(); });
     commands.add("set", [](WriteTxn& txn, const Args& args) {
       if (args[1].empty()) txn.table("t").remove(args[0]);
       if (!args[1].empty()) txn.table("t").put(args[0], args[1]);

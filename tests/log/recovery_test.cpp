@@ -91,12 +91,10 @@ TEST_CASE("a log without its file `synced`, or with that of another log, is dama
     set_synced(written.files, 3, 77);
     written.check_damaged("another log");
   }
-  SUBCASE("one with a wrong checksum is only reported") {
+  SUBCASE("one with a wrong checksum") {
     set_synced(written.files, 1000);
     written.flip("log/synced", 25, 1);
-    const auto log = must_open(written.files, written.options);
-    CHECK(log->recovered().garbled_synced);
-    check_same(*log, written.model);
+    written.check_damaged("log/synced has a wrong checksum");
   }
 }
 

@@ -222,9 +222,7 @@ TEST_CASE("a live query misses no change that is made while it runs") {
 
 TEST_CASE("a live query that needs an index gets its result when the index is ready") {
   static constexpr model::Query<std::size_t()> found{"found"};
-  const auto manual = [](Options& options) {
-    patient(options), options.auto_migrate = false;
-  };
+  const auto manual = [](Options& options) { patient(options), options.auto_migrate = false; };
   test::Cluster cluster(1, manual, shop::program_1().add(found, [](model::Reader txn) {
     return shop::users_1(txn).by(shop::by_email).count();
   }));

@@ -101,6 +101,8 @@ class Host {
 bool is_end_user(const model::Caller& caller);
 /// Returns the same caller for calls that the application makes on its behalf. They get complete errors, and may pass any bytes.
 model::Caller through_application(const model::Caller& caller);
+/// Returns the caller with the name model::visitor. It may call everything, so the route must check what it passes on.
+const model::Caller& visitor_caller();
 /// Returns a random text by which an operator can find an end user's error in the log.
 std::string new_error_id();
 /// How many commands the calling thread has passed to any DB.

@@ -55,7 +55,7 @@ void mark_http_service(StreamMux& port, Tag first_byte);
 void set_stranger(const Stream& stream, bool stranger);
 /// `handler` runs on the same thread when the port has expelled the client.
 void on_expulsion(const Stream& stream, std::function<void()> handler);
-/// Moves the stream to the port's default service, which reads `consumed` first. Returns false, and does nothing, if there is none.
+/// Moves the stream to the port's default service, which reads `consumed` first. Returns false, and does nothing, if there is none that admits it.
 bool pass_to_default_service(StreamMux& port, Stream& stream, std::string_view consumed);
 
 enum class PeerState : std::uint8_t {

@@ -91,6 +91,8 @@ struct FollowEvents {
   std::function<void(const Error&)> on_retry = {};
   /// Whether follow() ends at the first page that has EventPage::is_last.
   bool until_last = false;
+  /// If false, follow() only reads, so the next reader gets the same events.
+  bool acknowledges = true;
 };
 
 struct ConsumerInfo {
@@ -113,6 +115,9 @@ class Consumer {
   /// invalid_argument, also if it has another interest, or if the member writes no journal.
   [[nodiscard]] Result<void> create(const Interest& interest = {}) const;
   [[nodiscard]] Result<void> remove() const;
+  /// After a restore, reads fail until this is called. They then go on from the restored position. The receiver may have changes
+  /// that the database has lost, so rebuild its copy.
+  [[nodiscard]] Result<void> reset() const;
 
   /// Returns the next events. It does not change the position, so a second call returns them again. Errors: damaged, if no member has
   /// them any more; wrong_cluster, if the position belongs to a history that the database has left, as by a restore.
@@ -141,7 +146,7 @@ namespace flotilla::detail {
 
 /// The request that the functions above send to a member. It is encoded as a typed value.
 struct ConsumerRequest {
-  enum class Action : std::uint8_t { list, create, remove, read, acknowledge, read_here };
+  enum class Action : std::uint8_t { list, create, remove, read, acknowledge, read_here, reset };
   Action action = Action::list;
   std::string name = {};
   model::Interest interest = {};

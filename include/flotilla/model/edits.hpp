@@ -156,11 +156,11 @@ inline constexpr auto widened =
 /// A field, an enumerator or an alternative has a new name, and keeps its values. This holds at any depth of the key and the row.
 /// Pass it to Commands::add() for a name in the parameters of commands. You can delete it once the migration has recorded the name.
 template <FixedText Old, FixedText New>
-inline constexpr detail::NameEdit renamed{Old.view(), New.view(), true};
+inline constexpr auto renamed = detail::NameEdit{Old.view(), New.view(), true};
 
 /// An enumerator or an alternative is gone, and an unrelated one has its number. The program starts only if no row has it.
 template <FixedText Old, FixedText New>
-inline constexpr detail::NameEdit replaced{Old.view(), New.view(), false};
+inline constexpr auto replaced = detail::NameEdit{Old.view(), New.view(), false};
 
 /// This field was at `OldPosition`, counted from 1.
 template <FixedText Field, std::size_t OldPosition>

@@ -58,7 +58,7 @@ class Query<R(P...)> {
       : signature_(name, parameters...) {}
 
   constexpr std::string_view name() const noexcept { return signature_.name(); }
-  QueryCall<R> operator()(const detail::Passed<P>&... values) const {
+  QueryCall<R> operator()(const Passed<P>&... values) const {
     return {name(), {detail::encode_argument<P>(values)...}};
   }
 

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "flotilla/detail/open_table.hpp"
-#include "flotilla/detail/passed.hpp"
 #include "flotilla/detail/type_info.hpp"
+#include "flotilla/passed.hpp"
 #include "flotilla/selection.hpp"
 
 namespace flotilla::detail {

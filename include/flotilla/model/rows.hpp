@@ -14,12 +14,12 @@
 #include "flotilla/detail/key_parts.hpp"
 #include "flotilla/detail/merged.hpp"
 #include "flotilla/detail/open_table.hpp"
-#include "flotilla/detail/passed.hpp"
 #include "flotilla/model/index.hpp"
 #include "flotilla/model/row_cache.hpp"
 #include "flotilla/model/rules.hpp"
 #include "flotilla/model/sequence.hpp"
 #include "flotilla/model/stored.hpp"
+#include "flotilla/passed.hpp"
 #include "flotilla/selection.hpp"
 #include "flotilla/typed.hpp"
 

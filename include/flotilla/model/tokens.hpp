@@ -71,6 +71,7 @@ struct TokenInfo {
   LogTime created;
   std::optional<LogTime> expires = {};
   std::optional<LogTime> overlap_ends = {};  ///< until then, a text from before the last rotation works too
+  bool is_suspended = false;                 ///< after a restore, until confirm_tokens()
 };
 
 struct Rotation {
@@ -97,7 +98,11 @@ struct Rotation {
 /// catches up. Errors: not_found; and as above.
 [[nodiscard]] Result<void> revoke_token(DB& db, std::string_view name);
 [[nodiscard]] Result<void> revoke_token(Client& client, std::string_view name);
-/// These return all tokens, sorted by name, from a linearizable read.
+/// A restore suspends the tokens and Redis users that may have been revoked since. This lets all of them work again, so revoke
+/// the unwanted ones first.
+[[nodiscard]] Result<void> confirm_tokens(DB& db);
+[[nodiscard]] Result<void> confirm_tokens(Client& client);
+/// These return all tokens, sorted by name and with the suspended ones last, from a linearizable read.
 [[nodiscard]] Result<std::vector<TokenInfo>> list_tokens(DB& db);
 [[nodiscard]] Result<std::vector<TokenInfo>> list_tokens(Client& client);
 

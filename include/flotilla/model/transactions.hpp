@@ -43,8 +43,8 @@ class Transaction {
 
   /// Stores a row at the commit. Unique indexes and rules are checked then.
   template <class Declared>
-  void put(const Declared& table, const detail::Passed<typename Declared::Key>& key,
-           const detail::Passed<typename Declared::Value>& given) try {
+  void put(const Declared& table, const Passed<typename Declared::Key>& key,
+           const Passed<typename Declared::Value>& given) try {
     const typename Declared::Value& row = given;
     const detail::OpenTable open = open_to_write(table);
     const auto& formats = table.formats();
@@ -63,7 +63,7 @@ class Transaction {
   }
   /// Removes a row at the commit, if it exists.
   template <class Declared>
-  void remove(const Declared& table, const detail::Passed<typename Declared::Key>& key) try {
+  void remove(const Declared& table, const Passed<typename Declared::Key>& key) try {
     const detail::OpenTable open = open_to_write(table);
     if (Bytes stored_key = table.keys().write(open, key); !stored_key.empty())
       attempt_.write({std::string(open.name()), std::move(stored_key), std::nullopt});

@@ -21,12 +21,17 @@ enum class Format : std::uint8_t { json_lines, csv, exact_csv, plain_csv, postgr
 /// Gets a sentence about each decision that the user should see.
 using Remark = std::function<void(const std::string&)>;
 
+/// The field of a JSON line with which `flotilla log --old-rows` says what the row has become.
+inline constexpr std::string_view condition_field = "flotilla:expect";
+
 struct Row {
   std::uint64_t line = 0;
   std::string table;
   bool has_duplicates = false;
   Bytes key;    ///< for a recorded table, it is encoded as a value and not as a key
   Bytes value;  ///< as it would be stored
+  /// If the line has a condition_field: the stored value that the row may replace, or nullopt if its key must be absent.
+  std::optional<std::optional<Bytes>> expected = {};
 };
 
 /// The options of `flotilla import`. An empty option is detected from the file. If that is impossible, an error asks for it.

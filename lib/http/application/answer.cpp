@@ -210,6 +210,8 @@ asio::awaitable<std::optional<Reply>> find_caller(Visit& visit, Authenticator& a
     if (audience == detail::Audience::optional_sign_in) co_return std::nullopt;
     co_return refusal_of_visit(visit, RouteFailure(401, "send the header `Authorization: Bearer TOKEN`"));
   }
+  if (!visit.token_refusal.empty())
+    co_return refusal_of_visit(visit, RouteFailure(403, std::string(visit.token_refusal)));
   if (!is_equal_secret(token, visit.options.token)) {
     const model::Permission wanted = permission_of(*visit.endpoint);
     Result<model::Caller> holder = co_await authenticator.holder_of(visit.db, token, wanted);

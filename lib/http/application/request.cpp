@@ -11,8 +11,11 @@
 namespace flotilla::web {
 namespace {
 
-/// A visitor has an empty caller, which the database treats as the application itself. So this check is the only thing
-/// that limits what a visitor may call.
+model::Caller caller_of_calls(const http::Visit& visit) {
+  return visit.is_visitor() ? detail::visitor_caller() : detail::through_application(visit.caller);
+}
+
+/// The database lets a visitor call everything, so this check is the only limit.
 Result<void> check_visitor(const http::Visit& visit, const model::Permission& wanted) {
   if (!visit.is_visitor() || visit.application.allows_visitors(wanted)) return {};
   const bool ignores_tokens = visit.endpoint->access.audience() == detail::Audience::anyone;
@@ -28,7 +31,7 @@ Result<void> check_visitor(const http::Visit& visit, const model::Permission& wa
 ///
 /// Each command of a request needs an id of its own, and a client must not be able to choose an id that the application
 /// or another client uses. So the id includes a hash of the caller, the route and the call, and it begins with `#`,
-/// which no token's name does. Visitors have no name, so their target and body are hashed too.
+/// which no token's name does. Visitors share one name, so their target and body are hashed too.
 Result<std::string> request_id_of(http::Visit& visit, std::string_view command) {
   const std::size_t keys = visit.request.count("Idempotency-Key");
   if (keys == 0) return std::string();
@@ -81,7 +84,7 @@ Result<Bytes> Calls::run_command(std::string_view name, const std::vector<Bytes>
   if (!has_all_rights_) {
     if (auto allowed = check_visitor(visit_, {model::Permission::Kind::command, name}); !allowed)
       return fail(allowed.error());
-    options.caller = detail::through_application(visit_.caller);
+    options.caller = caller_of_calls(visit_);
   }
   // As the client, the command checks the token itself. This only records whether an earlier one has ended it.
   http::TokenCheck& token = visit_.token_check;
@@ -108,7 +111,7 @@ Result<model::Answer<>> Calls::run_query(std::string_view name, const std::vecto
   if (!has_all_rights_) {
     if (auto allowed = check_visitor(visit_, {model::Permission::Kind::query, name}); !allowed)
       return fail(allowed.error());
-    options.caller = detail::through_application(visit_.caller);
+    options.caller = caller_of_calls(visit_);
     // Only a GET or HEAD may choose its consistency. Otherwise, a client could make the application base a write on
     // stale data, such as an old password.
     if (visit_.exchange->reads()) wanted = http::consistency_of(visit_.exchange->target);
@@ -151,7 +154,7 @@ const std::string& Request::client_address() const {
 }
 
 std::string_view Request::caller() const {
-  return visit().caller.name();
+  return visit().is_visitor() ? model::visitor : visit().caller.name();
 }
 
 const std::string& Request::user() const {

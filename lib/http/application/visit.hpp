@@ -34,11 +34,12 @@ struct Visit {
   const HttpOptions& options;
   const Request& request;
   std::string client_address;
+  std::string_view token_refusal = {};  ///< see PortRefusals::with_token
 
   // admit_visit() sets these from the request's header:
   std::vector<std::string> parts = {};              ///< the decoded segments of the path
   const Application::Endpoint* endpoint = nullptr;  ///< nullptr for a preflight
-  model::Caller caller = {};
+  model::Caller caller = {};                        ///< the holder of `token`, if that is a named one or a sign-in
   std::string token = {};
   std::string user = {};
   std::optional<Objection> objection = {};

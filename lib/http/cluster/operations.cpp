@@ -78,8 +78,9 @@ class Exposition {
 };
 
 /// Empty if the member can serve clients, and can stand in for another one.
+/// Anybody can read this, and the message of a fault may have paths or data.
 std::string why_not_ready(const Status& status) {
-  return status.fault ? status.fault->message() : status.not_ready;
+  return status.fault ? fmt::format("this member has stopped ({})", to_string(status.fault->errc())) : status.not_ready;
 }
 
 /// What `flotilla status` would say if it asked this member. The rules in docs/monitoring/alerts.yml build on it.
@@ -230,9 +231,7 @@ std::string prometheus(const Status& status, const Metrics& metrics) {
 asio::awaitable<void> answer_probe(Exchange& exchange) {
   const Status status = exchange.db.status();
   // Alive: restarting the process would not help. Ready: it can serve clients.
-  std::string text = exchange.target.first == "readyz" ? why_not_ready(status)
-                     : status.fault                    ? status.fault->message()
-                                                       : "";
+  std::string text = exchange.target.first == "readyz" || status.fault ? why_not_ready(status) : "";
   const bool good = text.empty();
   text += good ? "ok\n" : "\n";
   const auto code = good ? beast::status::ok : beast::status::service_unavailable;

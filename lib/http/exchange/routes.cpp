@@ -111,6 +111,7 @@ constexpr std::array all_routes{
     Route("PUT, DELETE", "/consumers/{name}", RouteAccess::administer("create or remove a consumer"), answer_consumers),
     Route("GET", "/consumers/{name}/events", RouteAccess::any_token(), answer_consumers),
     Route("POST", "/consumers/{name}/acknowledge", RouteAccess::any_token(), answer_consumers),
+    Route("POST", "/consumers/{name}/reset", RouteAccess::administer("reset a consumer"), answer_consumers),
     Route("POST", "/sign-ins", RouteAccess::any_token(), answer_sign_ins),
     Route("DELETE", "/sign-ins/{user}", RouteAccess::any_token(), answer_sign_ins),
     Route("DELETE", "/sign-in", RouteAccess::any_token(), answer_sign_ins),

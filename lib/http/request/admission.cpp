@@ -146,8 +146,12 @@ std::optional<Objection> host_objection(const beast::request_header<>& request, 
                    true};
 }
 
-Admission admit(const beast::request_header<>& request, bool is_open, const Address& remote, const HttpOptions& options,
-                bool has_routes) {
+bool is_forwarded(const beast::request_header<>& request) {
+  return request.count(beast::field::forwarded) + request.count("X-Forwarded-For") + request.count("X-Real-IP") > 0;
+}
+
+Admission admit(const beast::request_header<>& request, bool is_open, const PortRefusals& port,
+                const HttpOptions& options, bool has_routes) {
   using As = Admission::As;
   const bool is_listed = listed_origin(request, options) != nullptr;
   // A page cannot read why its preflight was refused. So that passes with any host, and the request itself gets the cause.
@@ -162,6 +166,8 @@ Admission admit(const beast::request_header<>& request, bool is_open, const Addr
   // A browser adds the password that its user has given to the status page, also to the requests of other pages.
   if (is_listed && !is_bearer(authorization)) return {.objection = lacks_token};
   std::string token = token_in(authorization);
+  if (!token.empty() && !port.with_token.empty())
+    return {.objection = Objection{beast::status::forbidden, std::string(port.with_token)}};
   if (!options.token.empty() && is_equal_secret(token, options.token)) return {As::application};
   if (detail::is_named_token(token)) return {.as = As::holder, .named_token = std::move(token)};
   const Objection wrong_token{beast::status::unauthorized,
@@ -178,12 +184,8 @@ Admission admit(const beast::request_header<>& request, bool is_open, const Addr
                                    "this is no route of the application, so it needs a token even on loopback: send a "
                                    "named token, or set --http-token or HttpOptions::token and send that"}};
   }
-  if (is_this_machine(remote)) return {As::application};
-  // A browser asks for a password only after a 401.
-  const bool can_ask = field_of(request, beast::field::accept).starts_with("text/html");
-  return {.objection = Objection{can_ask ? beast::status::unauthorized : beast::status::forbidden,
-                                 "this member has no token, so it serves only loopback clients and named tokens: send "
-                                 "one, or set --http-token or HttpOptions::token"}};
+  if (port.without_token.empty()) return {As::application};
+  return {.objection = Objection{beast::status::unauthorized, std::string(port.without_token)}};
 }
 
 std::optional<Objection> objection_to_open(const beast::request_header<>& request, bool is_listed,

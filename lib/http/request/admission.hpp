@@ -32,9 +32,18 @@ struct Admission {
   std::string named_token = {};
 };
 
-/// `is_open`: the path needs no token. `has_routes`: of the application, whose proxy makes all clients seem to be on this machine.
-Admission admit(const beast::request_header<>& request, bool is_open, const Address& remote, const HttpOptions& options,
-                bool has_routes = false);
+/// Why the port refuses the client of a request (flotilla/detail/access.hpp). An empty text admits it.
+struct PortRefusals {
+  std::string_view without_token;
+  std::string_view with_token = {};
+};
+
+/// Whether a proxy says that it has passed the request on.
+bool is_forwarded(const beast::request_header<>& request);
+
+/// `is_open`: the path needs no token. `has_routes`: of the application, whose proxy may run as the member's own user.
+Admission admit(const beast::request_header<>& request, bool is_open, const PortRefusals& port,
+                const HttpOptions& options, bool has_routes = false);
 
 /// Refuses a name in `Host` that the options do not list. admit() leaves this check to the handler of an open path.
 std::optional<Objection> host_objection(const beast::request_header<>& request, const HttpOptions& options);

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "common/access.hpp"
+#include "flotilla/detail/access.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "flotilla/detail/host.hpp"
 #include "flotilla/model/function_json.hpp"
@@ -129,6 +130,8 @@ class LiveSession {
     const Result<LiveHello> hello = parse_live_hello(*message);
     if (!hello) co_return fail(hello.error());
     takes_parts_and_patches_ = hello->takes_parts_and_patches;
+    if (const std::string_view why = detail::refuse_credential(exchange_.client.stream()); !why.empty())
+      co_return fail(Errc::invalid_argument, std::string(why));
     const std::string& token = hello->token;
     if (token.empty() || !is_equal_secret(token, exchange_.options.token)) {
       asio::awaitable<Result<model::Caller>> asking = holder_of(token);

@@ -39,10 +39,13 @@ Result<model::Interest> parse_interest(std::string_view body) {
 Result<detail::ConsumerRequest> consumer_request(const Exchange& exchange) {
   const Target& target = exchange.target;
   const bool reads = target.rest == "events";
-  if (const auto wrong = exchange.check_parameters(reads ? "after, limit, wait" : target.has_rest ? "position" : ""))
+  if (const auto wrong = exchange.check_parameters(reads                          ? "after, limit, wait"
+                                                   : target.rest == "acknowledge" ? "position"
+                                                                                  : ""))
     return fail(*wrong);
   if (target.second.empty()) return detail::ConsumerRequest();
   if (exchange.is(beast::verb::delete_)) return detail::ConsumerRequest{ConsumerAction::remove, target.second};
+  if (target.rest == "reset") return detail::ConsumerRequest{ConsumerAction::reset, target.second};
   if (exchange.is(beast::verb::put)) {
     return parse_interest(exchange.request.body()).map([&](const model::Interest& interest) {
       return detail::ConsumerRequest{ConsumerAction::create, target.second, interest};

@@ -13,8 +13,6 @@ namespace {
 
 constexpr std::size_t small_bytes_max = 1024;
 constexpr std::size_t hash_bytes = 6;
-constexpr std::size_t short_text_max = 479;
-constexpr std::size_t prefix_bytes = 448;
 constexpr std::size_t before_first = std::numeric_limits<std::size_t>::max();
 
 void append_part(std::string& out, std::string_view bytes) {

@@ -13,6 +13,10 @@
 
 namespace flotilla::redis {
 
+/// The name of a text with more than short_text_max bytes has only its first prefix_bytes, and a hash.
+inline constexpr std::size_t short_text_max = 479;
+inline constexpr std::size_t prefix_bytes = 448;
+
 /// A sorted map from names to values, both byte strings. A small one is stored in the row of its key. A larger one has a
 /// row for each element. Changes to a small one, and the number of elements, are stored by save().
 class Elements {

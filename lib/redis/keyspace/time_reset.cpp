@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "flotilla/detail/redis_time.hpp"
+#include "flotilla/detail/redis_restore.hpp"
 #include "redis/keyspace/space.hpp"
 
 namespace flotilla::detail {

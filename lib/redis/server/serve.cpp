@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/access.hpp"
 #include "flotilla/redis.hpp"
 #include "redis/server/session.hpp"
 
@@ -49,6 +50,7 @@ Result<void> redis::serve(DB& db, const Commands& commands, Options options) {
                                 "flotilla/redis.hpp to its Commands, or for_database() of your own redis::Commands"));
   }
   if (auto distinct = check_names(db, *commands.table(), options); !distinct) return distinct;
+  if (!options.password.empty()) detail::add_client_credential(db.streams());
   const auto server = std::make_shared<Server>(db.pinned(), commands.table(), std::move(options));
   const auto handler = [server](Stream stream) {
     AsioStream client(std::move(stream));
@@ -59,8 +61,8 @@ Result<void> redis::serve(DB& db, const Commands& commands, Options options) {
   };
   // Most clients begin with a RESP array, whose first byte is `*`. The default service gets the others, which are
   // silent at first or send an inline command.
-  if (auto lists = db.streams().peeked_service("*", handler); !lists) return lists;
-  auto served = db.streams().default_service(handler);
+  if (auto lists = db.streams().peeked_service("*", handler, Admit::anyone); !lists) return lists;
+  auto served = db.streams().default_service(handler, Admit::anyone);
   if (!served) db.streams().remove_service('*');
   return served;
 }

@@ -226,8 +226,7 @@ bool Session::admit(const Command* command, const SessionCommand* own, const Wor
 void Session::check(const Command* command, const SessionCommand* own, const Words& words) const {
   const std::string name = lower(words[0]);
   const unsigned when = own != nullptr ? own->when : session_rows::outside;
-  if (!sign_in.is_authenticated() && (when & session_rows::for_strangers) == 0)
-    throw Refusal{"NOAUTH Authentication required."};
+  if (!sign_in.is_authenticated() && (when & session_rows::for_strangers) == 0) throw Refusal{sign_in.refusal()};
   if (command == nullptr && own == nullptr) {
     if (server->other_command(name) == nullptr) refuse_unknown_command(words);
     if (transaction.is_open())

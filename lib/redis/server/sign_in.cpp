@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/access.hpp"
+#include "flotilla/detail/access.hpp"
 
 namespace flotilla::redis {
 namespace {
@@ -18,16 +19,19 @@ SignIn::SignIn(Server& server, Connection& connection, Listing& listing, Permiss
       connection_(connection),
       listing_(listing),
       still_permits_(std::move(still_permits)),
-      sign_in_timer_(connection.executor()),
-      authenticated_(server.options.password.empty()) {}
+      sign_in_timer_(connection.executor()) {}
+
+bool SignIn::admits_anonymous() const {
+  return detail::refuse_anonymous(connection_.stream()).empty();
+}
+
+std::string SignIn::refusal() const {
+  if (!server_.options.password.empty()) return "NOAUTH Authentication required.";
+  return "NOAUTH Authentication required: " + std::string(detail::refuse_anonymous(connection_.stream()));
+}
 
 void SignIn::start() {
-  if (server_.options.password.empty() && !is_this_machine(connection_.stream().remote())) {
-    connection_.refuse(
-        "DENIED this member has no password, so it serves only loopback clients: set --redis-password or "
-        "redis::Options::password");
-    connection_.close();
-  }
+  authenticated_ = admits_anonymous();
   if (authenticated_) return;
   // The port closes unauthenticated connections first when it runs out of connections or memory.
   detail::set_stranger(connection_.stream(), true);
@@ -38,15 +42,20 @@ void SignIn::start() {
 }
 
 asio::awaitable<void> SignIn::attempt(std::string_view name, std::string_view password) {
+  if (const std::string_view why = detail::refuse_credential(connection_.stream()); !why.empty())
+    throw Refusal{"DENIED " + std::string(why)};
   std::optional<SignedIn> user;
   bool accepted = false;
   if (name == default_user) {
-    accepted = server_.options.password.empty() || is_equal_secret(password, server_.options.password);
+    accepted =
+        server_.options.password.empty() ? admits_anonymous() : is_equal_secret(password, server_.options.password);
   } else {
     co_await see_all_writes(server_, connection_.executor());
     const std::string rules = server_.rules_of(name).value_or("");
     user = SignedIn{std::string(name), rules, User(rules)};
-    accepted = user->rights.accepts(password);
+    // On a member without a password, a user with `nopass` must not become a way around the rule of the port.
+    const bool is_anonymous = user->rights.takes_any_password() && server_.options.password.empty();
+    accepted = user->rights.accepts(password) && (!is_anonymous || admits_anonymous());
   }
   if (!accepted) {
     // The delay slows down the guessing of passwords.
@@ -65,7 +74,7 @@ asio::awaitable<void> SignIn::attempt(std::string_view name, std::string_view pa
 
 void SignIn::reset() {
   user_.reset();
-  authenticated_ = server_.options.password.empty();
+  authenticated_ = admits_anonymous();
   detail::set_stranger(connection_.stream(), !authenticated_);
   listing_.set_user(default_user);
 }

@@ -18,8 +18,7 @@ class SignIn {
   using PermissionCheck = std::function<bool(const User& rights)>;
 
   SignIn(Server& server, Connection& connection, Listing& listing, PermissionCheck still_permits);
-  /// Refuses a remote client if the member has no password. If it has one, this starts the time limit for
-  /// authentication.
+  /// Starts the time limit for authentication, unless the port admits the client without a credential.
   void start();
   /// Authenticates the client. Throws a Refusal if the name or the password is wrong.
   asio::awaitable<void> attempt(std::string_view name, std::string_view password);
@@ -27,6 +26,8 @@ class SignIn {
   void count_stranger();
 
   bool is_authenticated() const { return authenticated_; }
+  /// Returns the error for a command of a client that has not authenticated.
+  std::string refusal() const;
   std::string_view user_name() const { return user_ ? std::string_view(user_->name) : default_user; }
   UserId user_id() const;
   /// Returns nullptr for the default user, who has all permissions.
@@ -57,12 +58,14 @@ class SignIn {
     User rights;
   };
 
+  bool admits_anonymous() const;
+
   Server& server_;
   Connection& connection_;
   Listing& listing_;
   const PermissionCheck still_permits_;
   asio::steady_timer sign_in_timer_;
-  bool authenticated_;
+  bool authenticated_ = false;
   unsigned stranger_commands_ = 0;  ///< commands sent before authentication
   std::optional<SignedIn> user_;    ///< nullopt: the default user
   bool rights_changed_ = false;

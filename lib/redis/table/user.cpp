@@ -6,6 +6,7 @@
 
 #include "common/access.hpp"
 #include "flotilla/detail/hex.hpp"
+#include "flotilla/detail/redis_restore.hpp"
 #include "flotilla/detail/sha.hpp"
 #include "redis/resp/text.hpp"
 #include "redis/table/call.hpp"
@@ -141,6 +142,42 @@ std::string User::rules() const {
   for (const std::string& hash : hashes_) head += " #" + hash;
   return with_spaces(
       {head, key_rules(), channels_.empty() ? "resetchannels" : with_spaces(channels_), with_spaces(commands_)});
+}
+
+void User::restrict_to(const User& other) {
+  const auto lacks = [](const auto& all, const auto& one) { return std::ranges::count(all, one) == 0; };
+  enabled_ = enabled_ && other.enabled_;
+  if (!other.any_password_) std::erase_if(hashes_, [&](const std::string& hash) { return lacks(other.hashes_, hash); });
+  if (any_password_) hashes_ = other.hashes_;
+  any_password_ = any_password_ && other.any_password_;
+
+  std::vector<KeyPattern> keys;
+  for (const KeyPattern& own : keys_) {
+    for (const KeyPattern& theirs : other.keys_) {
+      const KeyPattern both{own.reads && theirs.reads, own.writes && theirs.writes,
+                            own.pattern == "*" ? theirs.pattern : own.pattern};
+      const bool overlaps = own.pattern == theirs.pattern || own.pattern == "*" || theirs.pattern == "*";
+      if (overlaps && (both.reads || both.writes)) keys.push_back(both);
+    }
+  }
+  std::ranges::stable_partition(keys, [](const KeyPattern& one) { return one.pattern != "*"; });  // see add_keys()
+  keys_ = std::move(keys);
+  if (!lacks(channels_, "&*")) channels_ = other.channels_;
+  if (lacks(other.channels_, "&*"))
+    std::erase_if(channels_, [&](const std::string& channel) { return lacks(other.channels_, channel); });
+
+  if (commands_ == std::vector<std::string>{"+@all"}) commands_ = other.commands_;
+  // The last rule for a command decides. So after the rules that both begin with, a grant stays only if the other user
+  // has it too, and all prohibitions of the other user follow.
+  const auto [own, theirs] = std::ranges::mismatch(commands_, other.commands_);
+  const std::vector<std::string> rest(theirs, other.commands_.end());
+  const auto is_lost = [&](const std::string& rule) {
+    return rule[0] == '+' && lacks(rest, rule) && lacks(rest, "+@all");
+  };
+  commands_.erase(std::remove_if(own, commands_.end(), is_lost), commands_.end());
+  for (const std::string& rule : rest) {
+    if (rule[0] == '-') apply(rule);
+  }
 }
 
 void User::write(Writer& out) const {
@@ -280,3 +317,9 @@ Result<Bytes> User::remove(WriteTxn& txn, const Args& args) {
 }
 
 }  // namespace flotilla::redis
+
+flotilla::Bytes flotilla::detail::restrict_redis_user(std::string_view row, std::string_view later) {
+  redis::User user(row);
+  user.restrict_to(redis::User(later));
+  return Bytes(redis::User::origin_of(row)) + user.rules();
+}

@@ -48,6 +48,9 @@ class User {
   /// Answers ACL GETUSER.
   void write(Writer& out) const;
   bool accepts(std::string_view password) const;
+  bool takes_any_password() const { return any_password_; }
+  /// Takes away all that `other` does not allow too. Where patterns or commands only overlap, it takes away more.
+  void restrict_to(const User& other);
   /// Returns why the user may not run this command, or nullopt.
   /// `table` tells whether the application has replaced the command of Redis, whose categories then do not apply.
   std::optional<std::string> objection(std::span<const std::string_view> words, const CommandTable& table) const {

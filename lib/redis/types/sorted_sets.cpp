@@ -1,9 +1,11 @@
 #include <algorithm>
 #include <cmath>
+#include <stdexcept>
 #include <string>
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/running_entry.hpp"
 #include "redis/types/sorted_set.hpp"
 
 namespace flotilla::redis {
@@ -11,6 +13,20 @@ namespace {
 
 std::string place_name(double score, std::string_view text) {
   return '\1' + sortable(score) + std::string(text);
+}
+
+/// Throws if only a hash would decide the order of the new member and another one. It throws no Refusal, because what the
+/// command has written so far must be undone.
+void check_order(const SortedSet& set, std::string_view member, double score) {
+  if (member.size() <= prefix_bytes || !detail::refuses_unordered_elements()) return;
+  const std::string_view prefix = member.substr(0, prefix_bytes);
+  const SortedSet::Place other = set.seek(score, std::string(prefix) + '\0');
+  if (!other.valid() || other.score() != score || !other.member().starts_with(prefix)) return;
+  if (std::max(member.size(), other.member().size()) <= short_text_max) return;
+  throw std::length_error(
+      fmt::format("two elements of a sorted set with the same score cannot be ordered if they share "
+                  "their first {} bytes, and one has more than {}",
+                  prefix_bytes, short_text_max));
 }
 
 }  // namespace
@@ -28,6 +44,7 @@ std::optional<double> SortedSet::score(std::string_view member) const {
 void SortedSet::put(std::string_view member, double score) {
   const auto before = this->score(member);
   if (before == score) return;
+  check_order(*this, member, score);
   if (before) elements_.remove(place_name(*before, sorted_name(member)));
   elements_.put(std::string(by_name) + hashed_name(member), with_text(member, sortable(score)));
   elements_.put(place_name(score, sorted_name(member)), with_text(member, {}));

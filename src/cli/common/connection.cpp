@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "base/file_access.hpp"
 #include "cli/common/values.hpp"
 #include "flotilla/detail/value_text.hpp"
 #include "flotilla/model/tokens.hpp"
@@ -19,6 +20,9 @@ bool ConnectionWords::load_token() {
   if (token_file.empty() && (variable == nullptr || *variable == '\0')) return true;
   const auto text = token_file.empty() ? std::string(variable) : read_secret(token_file, "token");
   if (!text) return refuse(text.error()), false;
+  if (const std::string why = why_exposed(token_file); !why.empty())
+    return refuse(Error(Errc::invalid_argument, fmt::format("the token in {} is not secret: {}", token_file, why))),
+           false;
   token = detail::trimmed(*text);
   if (detail::is_named_token(token)) return true;
   refuse(Error(Errc::invalid_argument, fmt::format("{} has no named token. `flotilla token create` makes one",

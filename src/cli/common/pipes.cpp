@@ -20,6 +20,12 @@ bool is_pipe(const std::string& path) {
          (::stat(path.c_str(), &status) == 0 && (S_ISFIFO(status.st_mode) || S_ISCHR(status.st_mode)));
 }
 
+void make_private(std::FILE* file) {
+  struct stat status {};
+  if (::fstat(::fileno(file), &status) == 0 && S_ISREG(status.st_mode))
+    ::fchmod(::fileno(file), status.st_mode & S_IRWXU);
+}
+
 Result<OpenFile> OpenFile::open(const std::string& path, const char* mode) {
   OpenFile opened;
   opened.name_ = path != "-" ? path : *mode == 'r' ? "standard input" : "standard output";
@@ -27,6 +33,7 @@ Result<OpenFile> OpenFile::open(const std::string& path, const char* mode) {
     return opened.file_.reset(*mode == 'r' ? stdin : stdout, [](std::FILE*) {}), opened;
   std::FILE* const file = std::fopen(path.c_str(), mode);
   if (file == nullptr) return opened.failure("opened");
+  if (*mode == 'w') make_private(file);
   opened.file_.reset(file, [](std::FILE* own) { std::fclose(own); });
   return opened;
 }

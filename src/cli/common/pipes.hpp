@@ -15,9 +15,12 @@ namespace flotilla::cli {
 /// Whether the path names a pipe, a device or a standard stream, which can be read or written only once and in order.
 bool is_pipe(const std::string& path);
 
+/// If it is a regular file, this takes all permissions from other users.
+void make_private(std::FILE* file);
+
 class OpenFile {
  public:
-  /// `mode` is that of fopen().
+  /// `mode` is that of fopen(). A file for writing is private.
   static Result<OpenFile> open(const std::string& path, const char* mode);
 
   /// Returns 0 at the end.

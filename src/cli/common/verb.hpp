@@ -85,6 +85,7 @@ void add_sql(Program& program);
 void add_timers(Program& program);
 void add_token(Program& program);
 void add_import(Program& program);
+void add_follow(Program& program);
 void add_import_rows(Program& program);
 void add_export(Program& program);
 void add_migrate(Program& program);

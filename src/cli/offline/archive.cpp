@@ -9,7 +9,8 @@
 #include "base/printable.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
-#include "cli/offline/revived_tokens.hpp"
+#include "cli/offline/next_steps.hpp"
+#include "flotilla/detail/redis_restore.hpp"
 #include "repair/archive_check.hpp"
 
 namespace flotilla::cli {
@@ -102,6 +103,7 @@ int restore_archive(repair::ArchiveRestore wanted, const std::string& directory)
   if (clusters->size() > 1) return refuse(ambiguous_archive_error(wanted.archive, *clusters));
   wanted.cluster = clusters->front();
   wanted.on_unusable = [](const Error& why) { print(stderr, fmt::format("warning: {}\n", printable(why.message()))); };
+  wanted.restrict_user = flotilla::detail::restrict_redis_user;
   const auto moment = repair::restore_moment(surroundings(), wanted, directory);
   if (!moment) {
     refuse(moment.error());
@@ -122,7 +124,10 @@ int restore_archive(repair::ArchiveRestore wanted, const std::string& directory)
                   "If it replaces the old cluster, stop all old members now.\n"
                   "Start the others with {3} restored, or with empty directories. Give all the same --cluster list.\n",
                   directory, moment_text(moment->last.index, moment->time), moment->last.digest, same_moment));
-  name_revived_tokens(directory, wanted.archive, wanted.cluster, moment->last.index, wanted.branch);
+  if (!moment->restricted.empty())
+    print(stdout,
+          fmt::format("Later revocations and restrictions apply to {}.\n", fmt::join(moment->restricted, ", ")));
+  print_next_steps(directory);
   return Exit::done;
 }
 

@@ -142,8 +142,6 @@ std::string_view verdict(const repair::Examination& found) {
     return "the files are intact, but they need another program, see PROBLEM; nothing was changed";
   if (found.sound() && found.has_wrong_index())
     return "the files are intact, but an index differs from its rows, see PROBLEM; nothing was changed";
-  if (found.sound() && found.log && found.log->garbled_synced)
-    return "a start would succeed, but the log may have lost its end";
   if (found.sound()) return "sound";
   if (!found.identity && found.problems.front().error == Errc::not_found) return "there is nothing to examine";
   if (found.refused()) return "a start would fail, see PROBLEM; nothing was changed";

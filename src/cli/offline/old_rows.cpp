@@ -25,7 +25,9 @@ bool reads_alike(const detail::TypeTree& earlier, const detail::TypeTree& later)
 Result<std::unique_ptr<OldRows>> OldRows::open(const repair::ArchiveRestore& moment, const std::string& table) {
   auto directory = files::ScratchDirectory::make();
   if (!directory) return fail(directory.error());
-  if (const auto restored = repair::restore_moment(surroundings(), moment, directory->path()); !restored) {
+  repair::ArchiveRestore wanted = moment;
+  wanted.is_only_read = true;
+  if (const auto restored = repair::restore_moment(surroundings(), wanted, directory->path()); !restored) {
     return fail(restored.error().errc(),
                 "the old rows need a restore of the moment before the first change, but " + restored.error().message(),
                 restored.error());
@@ -135,6 +137,12 @@ Result<void> OldRows::print_kept(bool include_changed) {
     }
     const std::size_t line_start = lines.size();
     auto written = write(key, value, lines);
+    if (written && !has_duplicates_) {
+      // The database may be ahead of the archive, so the import must check that the row is still as it is here.
+      const std::set<Bytes>& now = values_of(key);
+      lines.insert(lines.rfind('}'), fmt::format(R"(,"{}":{})", detail::rows::condition_field,
+                                                 now.empty() ? "null" : json_bytes(*now.begin())));
+    }
     if (written) written = order_.add(name_, {key, value}, lines, line_start);
     if (!written) return written;
   }

@@ -43,7 +43,7 @@ file `node` only causes a warning. A directory whose member stopped with rolled_
 better one is left.
 
 It refuses if something still answers at the address of a lost member. It also refuses if an archive has later entries than
-the chosen member, because `flotilla restore` then saves more. It reads the archives that the directories name, and warns if
+the chosen member, because `flotilla restore` then saves more. It reads the archives that the directories name, and refuses if
 one is not on this machine. Use --archive for a copy of it, or for the archives of the lost members.
 
 Exit status: 0 recovered; 1 refused, and nothing was changed, or damaged; 64 wrong usage.)";
@@ -80,9 +80,6 @@ void show_survivors(const std::vector<repair::Examination>& survivors) {
       lines.add("WARNING", "the log is damaged or missing, so later entries may be lost. `flotilla doctor` says more");
       if (const auto [term, last] = found.damaged_log_end; found.last && last > found.last->index)
         lines.add("", "it had reached at least entry {} (term {})", last.value, term.value);
-    } else if (const auto doubt =
-                   found.log ? datadir::incomplete_log_warning(*found.log, found.directory) : std::nullopt) {
-      lines.add("WARNING", "{}", *doubt);
     }
     if (found.has_damaged_tables())
       lines.add("WARNING", "{}", state::check_checksums(found.content->damaged_tables).error().message());
@@ -93,7 +90,7 @@ void show_survivors(const std::vector<repair::Examination>& survivors) {
                 "the file `node` is lost or damaged, so make sure that this directory is of the right cluster");
     if (found.lacks_synced) {
       lines.add("WARNING",
-                "log/synced is missing, so this may be an incomplete copy that lacks later entries. If the "
+                "log/synced is missing or damaged, so this may be an incomplete copy that lacks later entries. If the "
                 "original directory still exists, use that one");
     }
   }
@@ -196,7 +193,7 @@ std::string consequences(const repair::Examination& found) {
       found.directory.string(), certain.value);
 }
 
-/// Fails if an archive has entries that the chosen member lacks. Warns of a named archive that cannot be read.
+/// Fails if an archive has entries that the chosen member lacks, or cannot be read. Those of --archive stand for the missing ones.
 Result<void> compare_with_archives(const RecoverWords& words, const repair::Examination& chosen) {
   if (words.ignore_archive) return {};  // reading it may hang
   const ClusterId cluster = chosen.identity->cluster_id;
@@ -212,18 +209,17 @@ Result<void> compare_with_archives(const RecoverWords& words, const repair::Exam
   for (const NamedArchive& archive : archives) {
     const auto end = archive.end();
     lines.add("archive", "{}", archive.path);
-    if (!end && (end.error() != Errc::not_found || std::ranges::count(words.archives, archive.path) > 0)) {
-      return fail(
-          end.error().errc(),
-          fmt::format(
-              "the archive {} cannot be read: {}. Nothing was changed. To go on without it, use --ignore-archive",
-              archive.path, end.error().message()));
+    const bool is_replaced = !words.archives.empty() && std::ranges::count(words.archives, archive.path) == 0;
+    if (!end && end.error() == Errc::not_found && is_replaced) {
+      lines.add("", "it is not here, so those of --archive stand for it");
+      continue;
     }
     if (!end) {
-      lines.add("WARNING",
-                "it cannot be read: {}. It may have later commands. If it still exists, name it with --archive",
-                end.error().message());
-      continue;
+      return fail(
+          end.error().errc(),
+          fmt::format("the archive {} may have later commands, but cannot be read: {}. Nothing was changed. Mount "
+                      "it, or name a copy with --archive. To go on without it, use --ignore-archive",
+                      archive.path, end.error().message()));
     }
     lines.add("", "last entry {} (term {})", end->index.value, end->term.value);
     // As in an election, a later term counts more than a longer log.

@@ -4,7 +4,7 @@
 #include "cli/common/values.hpp"
 #include "cli/common/verb.hpp"
 #include "cli/offline/named_archive.hpp"
-#include "cli/offline/revived_tokens.hpp"
+#include "cli/offline/next_steps.hpp"
 #include "datadir/layout.hpp"
 #include "flotilla/detail/value_text.hpp"
 #include "log/synced_position.hpp"
@@ -90,7 +90,7 @@ int run_replay(const ReplayWords& words, const Commands& commands) {
                             : words.include_uncertain ? "The log has no later entry."
                                                       : "The log has no later entry that is known to be committed.",
                             others_join));
-  name_revived_tokens(words.new_directory);
+  print_next_steps(words.new_directory);
   return Exit::done;
 }
 

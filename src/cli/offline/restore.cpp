@@ -9,9 +9,9 @@
 #include "cli/offline/archive.hpp"
 #include "cli/offline/backup_cluster.hpp"
 #include "cli/offline/named_archive.hpp"
-#include "cli/offline/revived_tokens.hpp"
+#include "cli/offline/next_steps.hpp"
 #include "commands/command_label.hpp"
-#include "flotilla/detail/redis_time.hpp"
+#include "flotilla/detail/redis_restore.hpp"
 #include "repair/test_copy.hpp"
 #include "repair/time_reset.hpp"
 
@@ -70,7 +70,7 @@ int restore_at_present(const RestoreWords& words, const state::Backup& backup, s
                             "Stop all old members now. Start this member first.\n{}",
                             words.directory, backup.index.value, time_text(backup.time),
                             time_text(backup.time - reset.span), reset.span, others_join));
-  name_revived_tokens(words.directory);
+  print_next_steps(words.directory);
   return Exit::done;
 }
 
@@ -114,7 +114,7 @@ int restore_into(RestoreWords& words) {
                             "With a list that does not name this member, they can form a second cluster.\n"
                             "Take a new backup, because older ones belong to the previous cluster.\n",
                             directory.string(), time_text(backup->time), backup->index.value));
-  name_revived_tokens(words.directory);
+  print_next_steps(words.directory);
   return Exit::done;
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/printable.hpp"
 #include "cli/common/connection.hpp"
+#include "cli/common/pipes.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/table.hpp"
 #include "cli/common/values.hpp"
@@ -40,6 +41,8 @@ After `revoke` or the end of its lifetime, no command of the token runs, and its
 
 A token with the command flotilla:sign_in can issue sign-ins for end users. `sign-out` ends those of one user, or of all users.
 `revoke` and `rotate --overlap 0` also end them all.
+
+A restore suspends the tokens that may have been revoked since. Revoke the unwanted ones, and then `confirm` the rest.
 
 Exit status: 0 done; 1 refused, the output says why; 64 wrong usage.)";
 
@@ -78,12 +81,18 @@ void warn_of_unknown_functions(const std::vector<std::string>& granted, const st
   }
 }
 
+/// The shell has created the file after `>`, usually so that everybody can read it.
+void print_token(const std::string& token) {
+  make_private(stdout);
+  print(stdout, token + "\n");
+}
+
 int create_named_token(Client& client, const TokenArguments& args) {
   const auto lifetime = given_duration(args.lifetime);
   const auto token = lifetime ? model::create_token(client, args.name, args.rights, *lifetime)
                               : model::create_token(client, args.name, args.rights);
   if (!token) return refuse(token.error());
-  print(stdout, *token + "\n");
+  print_token(*token);
   if (args.rights == model::Rights())
     print(stderr, "warning: the token has no permissions. See `flotilla token --help`\n");
   const Commands standard = standard_commands();
@@ -112,7 +121,7 @@ int rotate_named_token(Client& client, const TokenArguments& args) {
                                  given_duration(args.lifetime)};
   const auto token = model::rotate_token(client, args.name, rotation);
   if (!token) return refuse(token.error());
-  print(stdout, *token + "\n");
+  print_token(*token);
   if (args.overlap == duration_not_given)
     print(stderr, "The old token works for up to one more hour. After a leak, use --overlap 0.\n");
   return Exit::done;
@@ -148,7 +157,8 @@ std::string token_json(const model::TokenInfo& token) {
                  {"monitor", json(token.rights.monitor)},
                  {"sql", json(token.rights.sql)},
                  {"expires_us", or_null(token.expires, micros)},
-                 {"overlap_ends_us", or_null(token.overlap_ends, micros)}});
+                 {"overlap_ends_us", or_null(token.overlap_ends, micros)},
+                 {"suspended", json(token.is_suspended)}});
 }
 
 int list_named_tokens(Client& client, const TokenArguments& args) {
@@ -159,8 +169,8 @@ int list_named_tokens(Client& client, const TokenArguments& args) {
   for (const model::TokenInfo& token : *tokens) {
     const std::string overlap =
         token.overlap_ends ? fmt::format(" (the old one: {})", token_time(token.overlap_ends)) : "";
-    table.add(
-        {token.name, token_time(token.created), token_time(token.expires) + overlap, permissions_text(token.rights)});
+    table.add({token.name + (token.is_suspended ? " (suspended)" : ""), token_time(token.created),
+               token_time(token.expires) + overlap, permissions_text(token.rights)});
   }
   table.empty() ? print(stderr, "There are no named tokens.\n") : print(stdout, table.text());
   return Exit::done;
@@ -168,11 +178,12 @@ int list_named_tokens(Client& client, const TokenArguments& args) {
 
 std::string_view token_usage_error(const TokenArguments& args) {
   if (args.action != "create" && args.action != "list" && args.action != "rotate" && args.action != "revoke" &&
-      args.action != "sign-out")
-    return "ACTION must be create, list, rotate, revoke or sign-out";
+      args.action != "sign-out" && args.action != "confirm")
+    return "ACTION must be create, list, rotate, revoke, sign-out or confirm";
   if (args.action != "sign-out" && args.user) return "only `sign-out` takes --user";
-  if (args.action != "list" && args.name.empty()) return "NAME is required";
-  if (args.action == "list" && !args.name.empty()) return "`list` takes no NAME";
+  const bool is_for_all = args.action == "list" || args.action == "confirm";
+  if (!is_for_all && args.name.empty()) return "NAME is required";
+  if (is_for_all && !args.name.empty()) return "`list` and `confirm` take no NAME";
   if (args.action != "create" && args.rights != model::Rights()) return "only `create` takes permissions";
   if (args.action != "rotate" && args.overlap != duration_not_given) return "only `rotate` takes --overlap";
   if (args.action != "rotate" && args.action != "create" && args.lifetime != duration_not_given)
@@ -190,9 +201,10 @@ int run_token(const TokenArguments& args) {
   if (args.action == "create") return create_named_token(*client, args);
   if (args.action == "list") return list_named_tokens(*client, args);
   if (args.action == "rotate") return rotate_named_token(*client, args);
-  const auto revoked = args.action == "revoke" ? model::revoke_token(*client, args.name)
-                       : args.user             ? model::end_sign_ins(*client, args.name, *args.user)
-                                               : model::end_all_sign_ins(*client, args.name);
+  const auto revoked = args.action == "revoke"    ? model::revoke_token(*client, args.name)
+                       : args.action == "confirm" ? model::confirm_tokens(*client)
+                       : args.user                ? model::end_sign_ins(*client, args.name, *args.user)
+                                                  : model::end_all_sign_ins(*client, args.name);
   return revoked ? int{Exit::done} : refuse(revoked.error());
 }
 
@@ -201,7 +213,7 @@ int run_token(const TokenArguments& args) {
 void add_token(Program& program) {
   auto [subcommand, args] =
       program.add<TokenArguments>("token", "create, list, rotate or revoke named tokens", token_details, run_token);
-  subcommand.add_option("ACTION", args.action, "create, list, rotate, revoke or sign-out")->required();
+  subcommand.add_option("ACTION", args.action, "create, list, rotate, revoke, sign-out or confirm")->required();
   subcommand.add_option("NAME", args.name, "1 to 64 letters, digits or characters of -_.@");
   const auto grant = [&subcommand = subcommand](const char* option, std::vector<std::string>& names, const char* kind,
                                                 const char* description) {

@@ -50,6 +50,13 @@ tl::unexpected<Error> RowLoader::duplicate_key_error(const Pending& row) const {
   const std::string key = recorded != nullptr
                               ? json_of_value(recorded->key_type(), row.key, detail::JsonStyle::readable).value_or("")
                               : in_quotes(row.key);
+  if (row.has_condition) {
+    return at_line(
+        row.after.line,
+        fmt::format("the row {} has changed since this file was made. Remove the line. To overwrite that change, "
+                    "remove only its field {}, and add --replace",
+                    key, detail::rows::condition_field));
+  }
   if (mode_.numbers_rows) {
     return at_line(
         row.after.line,
@@ -121,6 +128,13 @@ Result<void> RowLoader::add(detail::rows::Row&& row) {
     read_.hash = XXH3_64bits_withSeed(part->data(), part->size(), read_.hash);
   if (read_.rows == 1) position_key_ = fmt::format("{} {:016x}", row.table, read_.hash);
   Pending pending{&target->second, std::move(row.key), std::move(row.value), read_};
+  if (row.expected) {
+    pending.has_condition = true;
+    pending.overwrites = *row.expected ? Overwrites::expected : Overwrites::nothing;
+    pending.expected = row.expected->value_or("");
+  } else if (mode_.replaces) {
+    pending.overwrites = Overwrites::anything;
+  }
   if (auto fits = check_size(pending); !fits) return fits;
   if (mode_.only_checks) return check_unseen(pending);
   if (auto found = read_.rows == 1 ? find_position(target->second) : Result<void>(); !found) return found;
@@ -191,9 +205,12 @@ Result<void> RowLoader::send_batch() {
     return in_flight_.empty() ? raise_sequence_with_batch() : await_oldest_batch();
   std::size_t end = sent_ + 1;
   std::size_t bytes = rows_[sent_].bytes();
-  while (end < rows_.size() && rows_[end].target == &target && bytes + rows_[end].bytes() <= batch_bytes_)
+  const Overwrites overwrites = rows_[sent_].overwrites;
+  while (end < rows_.size() && rows_[end].target == &target && rows_[end].overwrites == overwrites &&
+         bytes + rows_[end].bytes() <= batch_bytes_)
     bytes += rows_[end++].bytes();
-  if (auto distinct = target.is_plain() && !mode_.replaces ? check_distinct(sent_, end - sent_) : Result<void>();
+  if (auto distinct =
+          target.is_plain() && overwrites != Overwrites::anything ? check_distinct(sent_, end - sent_) : Result<void>();
       !distinct)
     return distinct;
   in_flight_.push_back(
@@ -229,16 +246,26 @@ std::vector<std::string_view> RowLoader::arguments(const ImportTarget& target, c
   std::vector<std::string_view> args;
   args.reserve(7 * count + 8);
   const auto add = [&args](const auto&... parts) { (args.emplace_back(parts), ...); };
+  const Overwrites overwrites = count == 0 ? Overwrites::nothing : rows[first].overwrites;
   if (target.is_plain()) {
     from.empty() ? add("absent", detail::imports_table, position_key_)
                  : add("equals", detail::imports_table, position_key_, from);
-    for (std::size_t at = first; !mode_.replaces && at < first + count; ++at) add("absent", target.table, rows[at].key);
+    for (std::size_t at = first; at < first + count; ++at) {
+      if (overwrites == Overwrites::nothing) add("absent", target.table, rows[at].key);
+      if (overwrites == Overwrites::expected) add("equals", target.table, rows[at].key, rows[at].expected);
+    }
     for (std::size_t at = first; at < first + count; ++at) add("put", target.table, rows[at].key, rows[at].value);
     to.empty() ? add("remove", detail::imports_table, position_key_)
                : add("put", detail::imports_table, position_key_, to);
   } else {
-    add(position_key_, from, to, target.table, mode_.replaces ? "replace" : "insert");
-    for (std::size_t at = first; at < first + count; ++at) add(rows[at].key, rows[at].value);
+    add(position_key_, from, to, target.table,
+        overwrites == Overwrites::nothing    ? "insert"
+        : overwrites == Overwrites::anything ? "replace"
+                                             : "swap");
+    for (std::size_t at = first; at < first + count; ++at) {
+      add(rows[at].key, rows[at].value);
+      if (overwrites == Overwrites::expected) add(rows[at].expected);
+    }
   }
   return args;
 }

@@ -65,13 +65,18 @@ class RowLoader {
   const std::map<std::string, ImportTarget>& targets() const { return targets_; }
 
  private:
+  /// What a row may overwrite.
+  enum class Overwrites : std::uint8_t { nothing, anything, expected };
   struct Pending {
     const ImportTarget* target;
     Bytes key;
     Bytes value;
     Position after;  ///< the position once this row is stored
+    Overwrites overwrites = Overwrites::nothing;
+    bool has_condition = false;  ///< from its line
+    Bytes expected = {};
 
-    std::size_t bytes() const { return target->table.size() + key.size() + value.size() + 32; }
+    std::size_t bytes() const { return target->table.size() + key.size() + value.size() + expected.size() + 32; }
   };
   struct SentBatch {
     std::size_t rows;

@@ -43,7 +43,11 @@ Result<void> RowLoader::stage(std::size_t count) {
     for (std::size_t bytes = 0; end < count && (bytes == 0 || bytes + rows_[end].bytes() <= batch_bytes_); ++end) {
       const Pending& row = rows_[end];
       bytes += row.bytes();
-      by_table[row.target].push_back({row.after.rows, mode_.replaces, row.key, row.value});
+      if (row.overwrites == Overwrites::expected)
+        return at_line(row.after.line,
+                       "this row has a condition, and follows one whose target is missing. Import the rows that were "
+                       "removed first");
+      by_table[row.target].push_back({row.after.rows, row.overwrites == Overwrites::anything, row.key, row.value});
     }
     cycles_target_ = rows_[staged_].target;
     Result<BatchResult> result = BatchResult();

@@ -52,7 +52,6 @@ struct SqlArguments {
   Seconds timeout = sql::Limits().time;
   bool local = false;
   bool watch = false;
-  bool csv = false;
   bool json = false;
   std::optional<RowFormat> format;
 };
@@ -197,7 +196,6 @@ class SqlShell {
 
   void show(const sql::Rows& found) const {
     print(stdout, args_.json       ? without_controls(sql::to_json(found)) + "\n"
-                  : args_.csv      ? csv_text(found, ::isatty(STDOUT_FILENO) != 0)
                   : is_plan(found) ? plan_text(found)
                                    : aligned_text(found));
   }
@@ -247,13 +245,16 @@ void add_sql(Program& program) {
   // the value of an option.
   subcommand.allow_extras()->parse_complete_callback(
       [&subcommand = subcommand, &args = args] { args.parameters = sql_parameters_in(subcommand); });
-  subcommand.add_flag("--csv", args.csv, "print CSV with the exact strings, which a spreadsheet may run as formulas");
-  subcommand.add_flag("--json", args.json, "print one line of JSON with the columns and the rows")->excludes("--csv");
+  subcommand.add_flag("--json", args.json, "print one line of JSON with the columns and the rows");
   subcommand.add_flag("--watch", args.watch, "print the result again whenever it changes")->needs("STATEMENT");
   add_row_format(subcommand, args.format, false,
                  "print a result of any size as `flotilla export` does: jsonl, csv (for spreadsheets), plain-csv (for "
                  "databases) or exact-csv")
-      ->excludes("--csv", "--json", "--watch");
+      ->excludes("--json", "--watch");
+  subcommand
+      .add_flag_callback(
+          "--csv", [&args = args] { args.format = detail::rows::Format::csv; }, "the same as --format csv")
+      ->excludes("--format", "--json", "--watch");
   subcommand.add_flag("--local", args.local,
                       "read what the member knows, which may be old. This works without a majority");
   add_duration(subcommand, "--timeout", args.timeout, "end a statement after this time. Default: 1m",

@@ -34,13 +34,6 @@ std::size_t aligned_width_of(const std::string& text) {
   return aligned_width_max + text.size() - fmt::formatted_size("{:<{}}", text, aligned_width_max);
 }
 
-std::string csv_cell_text(const std::string& text) {
-  if (!text.empty() && text.find_first_of(",\"\r\n") == std::string::npos) return text;
-  std::string quoted = "\"";
-  for (const char byte : text) quoted.append(byte == '"' ? 2 : 1, byte);
-  return quoted + '"';
-}
-
 }  // namespace
 
 std::string aligned_text(const sql::Rows& found) {
@@ -66,21 +59,6 @@ std::string aligned_text(const sql::Rows& found) {
     text.append(before, ' ').append(cells[at]);
     (at + 1) % count == 0 ? text.append("\n") : text.append(gap - before + 2, ' ');
   }
-  return text;
-}
-
-std::string csv_text(const sql::Rows& found, bool for_terminal) {
-  std::string text;
-  const auto add_line = [&](const std::vector<sql::Value>& row) {
-    for (const sql::Value& value : row) {
-      if (&value != row.data()) text += ',';
-      if (value != sql::Value())
-        text += csv_cell_text(for_terminal ? safe_cell_text(exact_cell_text(value)) : exact_cell_text(value));
-    }
-    text += '\n';
-  };
-  add_line({found.columns.begin(), found.columns.end()});
-  std::ranges::for_each(found.rows, add_line);
   return text;
 }
 

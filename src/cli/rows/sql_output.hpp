@@ -8,8 +8,6 @@
 namespace flotilla::cli {
 
 std::string aligned_text(const sql::Rows& found);
-/// NULL is an empty cell, and the empty text is "". `for_terminal` escapes control characters.
-std::string csv_text(const sql::Rows& found, bool for_terminal);
 /// Whether this is the result of EXPLAIN QUERY PLAN.
 bool is_plan(const sql::Rows& found);
 std::string plan_text(const sql::Rows& found);

@@ -18,6 +18,7 @@
 #include "cli/common/connection.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/values.hpp"
+#include "cli/serve/cluster_file.hpp"
 #include "cli/serve/config_file.hpp"
 #include "cli/serve/log_output.hpp"
 #include "cli/serve/service_manager.hpp"
@@ -86,6 +87,7 @@ struct ServeWords {
   std::string redis_password;
   unsigned connections = 10'000;
   ClusterId cluster_id;
+  std::string cluster_file;
   Settings settings;
   std::string config;
   std::vector<std::string> overridden;  ///< what the file sets in vain
@@ -95,7 +97,7 @@ struct ServeWords {
   bool log_requests = false;
 
   bool serves_http() const { return http || !http_token.empty() || routes != nullptr; }
-  bool trusts_local_http() const { return http && http_token.empty() && routes == nullptr; }
+  bool has_credentials() const { return !(secret + authority + http_token + redis_password).empty(); }
 };
 
 /// Many systems let a process open 1,024 files, and more if it asks.
@@ -167,15 +169,12 @@ std::string greeting(const ServeWords& words, const Status& status, const Comman
   if (!words.http_origins.empty()) services += fmt::format(" --http-origins {}", fmt::join(words.http_origins, ","));
   if (words.redis && words.redis_password.empty()) services += " --redis";
   if (!words.redis_password.empty()) services += " --redis-password " + words.redis_password;
-  // Without a token or a password, these servers accept only clients on a loopback address.
-  const bool is_local =
-      address.starts_with("127.") || address.starts_with("[::1]") || address.starts_with("localhost:");
-  const bool http = (words.trusts_local_http() && is_local) || !words.http_token.empty();
+  const bool http = (words.http && words.routes == nullptr && !words.has_credentials()) || !words.http_token.empty();
   std::string page = http ? fmt::format("  look at it:         http://{}/\n", address) : std::string();
   if (!http && words.routes != nullptr)
     page = fmt::format("  call its routes:    http://{} (the built-in ones need a token; see --http-token)\n", address);
   const auto parts = net::parse_address(address);
-  const std::string redis = parts && ((words.redis && is_local) || !words.redis_password.empty())
+  const std::string redis = parts && ((words.redis && !words.has_credentials()) || !words.redis_password.empty())
                                 ? fmt::format("  use it as Redis:    redis-cli -h {} -p {}{}\n", parts->host,
                                               parts->port, words.redis_password.empty() ? "" : " --askpass")
                                 : std::string();
@@ -193,19 +192,6 @@ std::string greeting(const ServeWords& words, const Status& status, const Comman
       address, words.directory, connect, secret, page, redis, services, use, this_program);
 }
 
-/// Each protocol has its own credentials. Whoever sets some of them may believe that they protect the others, too.
-void warn_of_open_protocols(const ServeWords& words) {
-  const bool has_secret = !words.secret.empty() || !words.authority.empty();
-  if (!has_secret && words.http_token.empty() && words.redis_password.empty()) return;
-  const auto warn = [](std::string_view option, std::string_view way) {
-    log_to_stderr(LogLevel::warning,
-                  fmt::format("without {}, every user of this machine can read and change the data {}", option, way));
-  };
-  if (!has_secret) warn("--secret", "with the program flotilla");
-  if (words.trusts_local_http()) warn("--http-token", "over HTTP");
-  if (words.redis && words.redis_password.empty()) warn("--redis-password", "as a Redis client");
-}
-
 /// Reads the token or the password that clients must send. An empty `path` gives an empty one.
 Result<std::string> read_client_secret(const ServeWords& words, const std::string& path, std::string_view kind) {
   auto secret = read_secret(path, kind);
@@ -218,7 +204,7 @@ Result<std::string> read_client_secret(const ServeWords& words, const std::strin
                     path, kind));
   }
   if (const std::string why = why_exposed(path); !why.empty())
-    log_to_stderr(LogLevel::warning, fmt::format("the {} in {} is not secret: {}", kind, path, why));
+    return fail(Errc::invalid_argument, fmt::format("the {} in {} is not secret: {}", kind, path, why));
   return secret;
 }
 
@@ -249,7 +235,7 @@ bool wait_for_own_cluster(DB& db, const sigset_t& end) {
   return true;
 }
 
-/// By default, a member does not migrate by itself, because that would end the time in which its program can be rolled back.
+/// Names the steps that do not start by themselves.
 void log_waiting_steps(const Status& status, std::optional<bool> auto_migrate) {
   for (const Status::Step& step : status.steps) {
     if (step.state == Status::Step::State::running || auto_migrate.value_or(!step.is_destructive)) continue;
@@ -260,14 +246,17 @@ void log_waiting_steps(const Status& status, std::optional<bool> auto_migrate) {
 }
 
 /// Returns when a signal of `end` arrives, or the member has stopped.
-void wait_for_end(DB& db, const sigset_t& end, std::optional<bool> auto_migrate) {
+void wait_for_end(DB& db, const sigset_t& end, const ServeWords& words) {
   ServiceManager manager;
+  ClusterFile cluster_file(words.cluster_file);
+  cluster_file.update(db.status());
   for (bool was_ready = false; !arrives(end, std::chrono::seconds(1));) {
     const Status status = db.status();
     if (status.fault) return;
+    cluster_file.update(status);
     manager.report(status);
     // Before that, the member may lack the entries of steps that are done.
-    if (status.not_ready.empty() && !std::exchange(was_ready, true)) log_waiting_steps(status, auto_migrate);
+    if (status.not_ready.empty() && !std::exchange(was_ready, true)) log_waiting_steps(status, words.auto_migrate);
   }
 }
 
@@ -290,7 +279,6 @@ Result<std::shared_ptr<void>> start_services(DB& db, const detail::StartServices
 
 void print_welcome(const ServeWords& words, const Status& status, const Commands& commands) {
   if (!status.fault) announce(stdout, greeting(words, status, commands));
-  warn_of_open_protocols(words);
   if (status.members.size() > 1 && words.cluster.empty() && words.join.empty()) {
     announce(stderr,
              fmt::format("This cluster has {} members. Start this one with --cluster or --join from now on. Without "
@@ -317,6 +305,7 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   allow_files(words.connections + 512);
   Options options = options_of(words);
   for (const std::string& warning : words.settings.apply(options)) log_to_stderr(LogLevel::warning, warning);
+  if (const auto kept = keep_from_forming(words.cluster_file, options); !kept) return end_with(kept.error());
   for (const std::string& warning : words.overridden) log_to_stderr(LogLevel::warning, warning);
   if (words.log_requests && !words.serves_http())
     log_to_stderr(LogLevel::warning, "--log-requests has no effect without --http or --http-token");
@@ -383,7 +372,7 @@ int run_serve(const ServeWords& words, const Commands& commands) {
     print_welcome(words, db->status(), commands);
     if (words.services) services = start_services(*db, words.services, end);
     if (services) db->streams().release_early_connections();
-    if (services) wait_for_end(*db, end, words.auto_migrate);
+    if (services) wait_for_end(*db, end, words);
   }
   const auto fault = db->status().fault;  // the log has it already
   announce(stderr, fault
@@ -425,14 +414,17 @@ void add_serve(Program& program) {
       "--auto-migrate", [&words = words](std::int64_t count) { words.auto_migrate = count > 0; },
       "also start the migration steps that drop or discard data. With =false, start no step");
   add_cluster_id(verb, words.cluster_id, "belong to no other cluster than this one; see Options::cluster_id");
+  text("--cluster-file", words.cluster_file, "FILE",
+       "remember the cluster in this file, on another disk than DIR. While it exists, an empty DIR forms no new "
+       "cluster");
   text("--secret", words.secret, "FILE", "the secret of the cluster, which `flotilla secret` makes");
   text("--certificate", words.certificate, "FILE", "see Options::certificate_file");
   text("--key", words.key, "FILE", "see Options::key_file");
   text("--authority", words.authority, "FILE", "see Options::authority_file");
-  verb.add_flag(
-      "--plain-text", words.plain_text,
-      "allow other addresses than loopback without a secret. Everybody who reaches the port can then read and "
-      "change all data");
+  verb.add_flag("--plain-text", words.plain_text,
+                "trust the network, and allow other addresses than loopback without a secret. Everybody who reaches "
+                "the port can then read and "
+                "change all data");
   verb.add_flag("--http", words.http, "also answer HTTP requests on the same port; see docs/http.md");
   add_list(verb, "--http-hosts", words.http_hosts,
            "the DNS names under which HTTP clients may address this member, without ports");

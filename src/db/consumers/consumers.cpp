@@ -45,6 +45,7 @@ Result<Bytes> all_consumers(const ReadTxn& txn) {
 Result<std::vector<std::string>> command_args_for(detail::DbImpl& db, const detail::ConsumerRequest& request,
                                                   const model::Caller& caller) {
   if (request.action == ConsumerAction::remove) return state::consumer_removal_args(request.name);
+  if (request.action == ConsumerAction::reset) return state::consumer_reset_args(request.name);
   if (request.action == ConsumerAction::create) {
     if (db.journal() != nullptr) return state::consumer_creation_args(request.name, request.interest);
     return fail(Errc::invalid_argument,
@@ -78,7 +79,7 @@ void serve_consumer(detail::DbImpl& db, const detail::ConsumerRequest& request, 
     const auto txn = db.read_local();
     if (!txn) return done(fail(txn.error()));
     const auto allowed = lists ? caller.check(*txn, {Kind::monitor, "list the consumers"})
-                               : caller.check(*txn, {Kind::administer, "create or remove a consumer"});
+                               : caller.check(*txn, {Kind::administer, "create, reset or remove a consumer"});
     if (!allowed) return done(fail(allowed.error()));
     if (lists) return done(all_consumers(*txn));
   }
@@ -174,6 +175,10 @@ Result<void> Consumer::remove() const {
   return ask_({ConsumerAction::remove, name_}).map([](const Bytes&) {});
 }
 
+Result<void> Consumer::reset() const {
+  return ask_({ConsumerAction::reset, name_}).map([](const Bytes&) {});
+}
+
 Result<EventPage> Consumer::read(const ReadEvents& options) const {
   return ask_({ConsumerAction::read, name_, {}, options}).and_then(detail::decode_event_page);
 }
@@ -196,8 +201,9 @@ Result<void> Consumer::follow(const std::function<Result<void>(const EventPage&)
       next.after = page->position;
       const auto now = std::chrono::steady_clock::now();
       const bool is_overdue = now - acknowledged_at > unacknowledged_time_max && page->index > acknowledged.next();
-      if (needs_acknowledgement || is_overdue || !page->events.empty() ||
-          page->index - acknowledged > unacknowledged_entries_max) {
+      const bool is_due = needs_acknowledgement || is_overdue || !page->events.empty() ||
+                          page->index - acknowledged > unacknowledged_entries_max;
+      if (is_due && options.acknowledges) {
         done = acknowledge(page->position);
         needs_acknowledgement = !done;
         acknowledged = page->index;

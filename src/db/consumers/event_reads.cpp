@@ -44,7 +44,12 @@ Error of_another_branch(std::string_view position) {
 }  // namespace
 
 Result<state::StoredConsumer> consumer_for(detail::DbImpl& db, const model::Caller& caller, const std::string& name) {
-  return db.read_local().and_then([&](const ReadTxn& txn) { return permitted_consumer(caller, txn, name); });
+  return db.read_local().and_then([&](const ReadTxn& txn) {
+    auto consumer = permitted_consumer(caller, txn, name);
+    if (consumer && txn.table(state::consumers_table).contains(state::restore_mark_key(name)))
+      consumer = fail(state::restored_consumer(name));
+    return consumer;
+  });
 }
 
 struct EventReads::Read {

@@ -129,7 +129,7 @@ struct ProbePort {
 std::shared_ptr<void> answer_probes(StreamMux& port) {
   const auto serve = [](Stream stream) { read_probe(std::make_shared<Stream>(std::move(stream)), {}); };
   // These are the first letters of the HTTP methods.
-  if (!port.peeked_service("CDGHOPT", serve)) return nullptr;
+  if (!port.peeked_service("CDGHOPT", serve, Admit::anyone)) return nullptr;
   return {&port, [](StreamMux* served) { served->remove_service('G'); }};
 }
 

@@ -11,9 +11,12 @@
 #include "client/token_text.hpp"
 #include "flotilla/db.hpp"
 #include "flotilla/detail/applied_time.hpp"
+#include "flotilla/detail/cause.hpp"
+#include "flotilla/detail/host.hpp"
 #include "flotilla/detail/sha.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "state/access/sign_in_rows.hpp"
+#include "state/access/suspension.hpp"
 #include "state/txn/txn_state.hpp"
 
 namespace flotilla {
@@ -77,7 +80,26 @@ FoundHolder holder_of(DB& db, std::string_view token) {
   return detail::Callers::token_of(**found, *txn).map([&](const state::StoredToken&) { return **found; });
 }
 
+Error why_unknown(DB& db, std::string_view token) {
+  const auto name = client::name_of_token(token);
+  if (!name) return state::unknown_sign_in();
+  const ReadResult txn = db.read();
+  const auto suspended =
+      state::decode_token(txn ? txn->table(state::tokens_table).get(state::suspended_key(*name)) : std::nullopt);
+  if (!suspended || std::ranges::count(suspended->secrets, detail::sha256(token), &state::TokenSecret::hash) == 0)
+    return state::unknown_token();
+  return {Errc::invalid_argument,
+          "the named token is suspended, because the database was restored. An operator can end that with `flotilla "
+          "token confirm`",
+          detail::Cause::unknown_token};
+}
+
 }  // namespace
+
+const model::Caller& detail::visitor_caller() {
+  static const model::Caller visitor = Callers::make(model::visitor, 0, 0);
+  return visitor;
+}
 
 model::Caller detail::Callers::make(std::string_view name, std::uint64_t id, std::uint64_t secret, LogTime end,
                                     SharedTime time) {
@@ -131,6 +153,8 @@ Result<state::CallerName> detail::Callers::admit(const model::Caller& caller, co
 }
 
 std::string detail::Callers::own_request_id(const model::Caller& caller, const std::string& id) {
+  // A route makes the ids of visitors, and those already differ from all others.
+  if (caller.name() == model::visitor) return id;
   if (caller.name().empty() || id.empty() || id.size() > state::request_id_bytes_max) return id;
   const bool fits = caller.name().size() + 1 + id.size() <= state::request_id_bytes_max;
   if (state::CallerParts::of(caller.name()).user) {
@@ -144,8 +168,7 @@ void model::authenticate_token(DB& db, std::string_view token, CompletionOf<mode
   if (auto known = holder_of(db, token)) return done(std::move(*known));
   // The token may be newer than this member's state, so the member catches up before it refuses the token.
   db.barrier([&db = db.pinned(), text = std::string(token), done = std::move(done)](const Result<Index>& reached) {
-    const Error unknown = client::name_of_token(text) ? state::unknown_token() : state::unknown_sign_in();
-    done(reached ? holder_of(db, text).value_or(fail(unknown)) : fail(reached.error()));
+    done(reached ? holder_of(db, text).value_or(fail(why_unknown(db, text))) : fail(reached.error()));
   });
 }
 

@@ -1,6 +1,7 @@
 // Creates, lists, rotates and revokes named tokens: see flotilla/model/tokens.hpp.
 #include "flotilla/model/tokens.hpp"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -12,6 +13,7 @@
 #include "flotilla/client.hpp"
 #include "flotilla/detail/sha.hpp"
 #include "flotilla/encoding.hpp"
+#include "state/access/suspension.hpp"
 #include "state/access/token_rows.hpp"
 #include "state/earlier/first_tokens.hpp"
 #include "state/txn/write_txn_state.hpp"
@@ -30,17 +32,23 @@ model::TokenInfo info_of(std::string_view name, const state::StoredToken& token)
   return info;
 }
 
-/// The query that returns a page of the tokens after the name in its first argument.
+/// The query that returns a page of the tokens after the key in its first argument.
 Result<Bytes> tokens_after(const ReadTxn& txn, const Args& args) {
   std::vector<model::TokenInfo> page;
   std::size_t bytes = 0;
-  for (const auto [name, row] :
-       txn.table(state::tokens_table).range(std::string(args[0]) + '\0', state::token_names_end)) {
-    auto token = state::decode_token(row);
-    if (!token) continue;
-    page.push_back(info_of(name, *token));
-    bytes += name.size() + row.size();
-    if (bytes > token_page_bytes) break;
+  const Table tokens = txn.table(state::tokens_table);
+  for (const std::string_view prefix : {std::string_view(), state::suspended_prefix}) {
+    const std::string low = std::max(std::string(args[0]) + '\0', std::string(prefix));
+    const std::string high = std::string(prefix).append(state::token_names_end);
+    if (low >= high) continue;
+    for (const auto [key, row] : tokens.range(low, high)) {
+      auto token = state::decode_token(row);
+      if (!token) continue;
+      page.push_back(info_of(key.substr(prefix.size()), *token));
+      page.back().is_suspended = !prefix.empty();
+      bytes += key.size() + row.size();
+      if (bytes > token_page_bytes) return encode_value(page);
+    }
   }
   return encode_value(page);
 }
@@ -92,8 +100,11 @@ template <class Database>
 Result<std::vector<model::TokenInfo>> list_on(Database& database) {
   std::vector<model::TokenInfo> all;
   while (true) {
-    const auto answer = database.query(tokens_query, std::vector<Bytes>{all.empty() ? "" : all.back().name},
-                                       {.consistency = Consistency::linearizable});
+    const std::string after = all.empty()               ? ""
+                              : all.back().is_suspended ? state::suspended_key(all.back().name)
+                                                        : all.back().name;
+    const auto answer =
+        database.query(tokens_query, std::vector<Bytes>{after}, {.consistency = Consistency::linearizable});
     if (!answer) return fail(with_token_advice(answer.error()));
     std::vector<model::TokenInfo> page;
     if (!decode_value(answer->value, page))
@@ -142,6 +153,12 @@ Result<void> model::revoke_token(DB& db, std::string_view name) {
 }
 Result<void> model::revoke_token(Client& client, std::string_view name) {
   return revoke_on(client, name);
+}
+Result<void> model::confirm_tokens(DB& db) {
+  return change_tokens(db, state::confirmation_args());
+}
+Result<void> model::confirm_tokens(Client& client) {
+  return change_tokens(client, state::confirmation_args());
 }
 Result<std::vector<model::TokenInfo>> model::list_tokens(DB& db) {
   return list_on(db);

@@ -49,6 +49,7 @@ void FormationGuard::tick(const Address& caller, bool holds_entries) {
 
 std::string FormationGuard::objection() {
   if (context_.data_dir.expected_by().empty()) {
+    if (const std::string& why = context_.data_dir.formation_refusal(); !why.empty()) return why;
     return left_ > Duration{} ? "this member is about to form a new cluster, unless an existing one calls its address"
                               : "";
   }

@@ -55,14 +55,13 @@ void Readiness::tick() {
 
 std::string Readiness::why_not(const Status& status) const {
   if (const auto unverified = context_.data_dir.program().unverified()) return unverified->message();
-  if (status.fenced) return status.diverged->message();
-  if (status.abstains)
-    return status.unconfirmed ? status.unconfirmed->message()
-                              : "this member waits until the cluster has settled an entry";
-  if (status.second_cluster) return status.second_cluster->message();
-  if (status.cannot_forward) return status.cannot_forward->message();
+  // Probes show this text to everybody, so it quotes no error. Other fields of the status have those.
+  if (status.fenced) return "this member cannot use its data, and waits for a copy from another member";
+  if (status.abstains) return "this member waits until the cluster has settled an entry";
+  if (status.second_cluster) return "this member has found a second cluster";
+  if (status.cannot_forward) return "this member cannot pass commands on to the leader";
   // Such a member applies nothing, so its calls and linearizable reads time out.
-  if (status.unwritten != Unwritten::nothing) return status.refusing->message();
+  if (status.unwritten != Unwritten::nothing) return "this member has no room to store commands";
   if (status.command_running >= stall_max) return "commands on this member take too long";
   if (status.log_waiting >= stall_max) return "the disk of this member does not finish a write";
   const auto own = std::ranges::find(status.members, status.node_id, &MemberInfo::id);

@@ -13,6 +13,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "net/links/access_rule.hpp"
 #include "net/wire/transport.hpp"
 
 namespace flotilla::net {
@@ -117,8 +118,12 @@ class Census {
 /// A connection that the census counts until it is destroyed.
 class Counted final : public Connection {
  public:
-  Counted(std::shared_ptr<Census> census, std::unique_ptr<Connection> connection, std::string host)
-      : census_(std::move(census)), connection_(std::move(connection)), host_(std::move(host)) {
+  Counted(std::shared_ptr<Census> census, std::shared_ptr<const AccessRule> access_rule,
+          std::unique_ptr<Connection> connection, std::string host)
+      : census_(std::move(census)),
+        access_rule_(std::move(access_rule)),
+        connection_(std::move(connection)),
+        host_(std::move(host)) {
     census_->begin(host_);
   }
   ~Counted() override {
@@ -135,6 +140,7 @@ class Counted final : public Connection {
     census_->classify(use);
   }
   const std::string& host() const { return host_; }
+  const AccessRule& access_rule() const { return *access_rule_; }
 
   using Connection::send;
   void start(ConnectionHandler& handler) override { connection_->start(handler); }
@@ -145,12 +151,13 @@ class Counted final : public Connection {
   std::size_t unsent_bytes() const override { return connection_->unsent_bytes(); }
   void finish() override { connection_->finish(); }
   Address remote() const override { return connection_->remote(); }
-  bool trusted() const override { return connection_->trusted(); }
+  Peer peer() const override { return connection_->peer(); }
   bool unfinished() const override { return connection_->unfinished(); }
   void move_to(Loop& loop) override { connection_->move_to(loop); }
 
  private:
   const std::shared_ptr<Census> census_;
+  const std::shared_ptr<const AccessRule> access_rule_;
   const std::unique_ptr<Connection> connection_;
   const std::string host_;
   Use use_ = Use::unknown;

@@ -1,1 +1,1 @@
-net_sources += files('channel.cpp', 'link.cpp', 'loopback_watch.cpp', 'mux.cpp')
+net_sources += files('access_rule.cpp', 'channel.cpp', 'link.cpp', 'loopback_watch.cpp', 'mux.cpp')

@@ -27,6 +27,7 @@ constexpr unsigned connections_of_a_member = 8;
 struct Service {
   ServiceHandler handler;
   bool peeked = false;
+  Admit admit = Admit::trusted;
 };
 
 bool begins_with_request_line(std::string_view bytes) {
@@ -56,14 +57,16 @@ std::string answer_without_http(std::string_view request, bool is_shutting_down)
 
 class Mux::Impl {
  public:
-  Impl(Loop& the_loop, Transport& the_transport, StreamMuxOptions the_options, unsigned reserved_places)
+  Impl(Loop& the_loop, Transport& the_transport, StreamMuxOptions the_options, unsigned reserved_places,
+       AccessRule::Settings access)
       : loop(the_loop),
         transport(the_transport),
         options(std::move(the_options)),
-        reserved(std::min(reserved_places, options.connections_max / 2)) {}
+        reserved(std::min(reserved_places, options.connections_max / 2)),
+        access_rule(std::make_shared<AccessRule>(access)) {}
   ~Impl() { close(); }
 
-  Result<void> claim(std::string_view first_bytes, const ServiceHandler& handler, bool peeked);
+  Result<void> claim(std::string_view first_bytes, const Service& service);
   void hold_early_connections(bool holds);
   void close();
 
@@ -71,6 +74,7 @@ class Mux::Impl {
   Transport& transport;
   const StreamMuxOptions options;
   const unsigned reserved;  ///< for members
+  const std::shared_ptr<AccessRule> access_rule;
   StreamMuxStats stats;
   const std::shared_ptr<Census> census = std::make_shared<Census>();
   std::array<std::shared_ptr<const Service>, 256> services;
@@ -141,7 +145,7 @@ class Mux::Impl {
   void classify(Waiting::iterator which, std::string_view bytes);
   void serve(std::unique_ptr<Counted> connection, const Service& service, std::string_view bytes);
   bool serve_silent(Waiting::iterator which);
-  void refuse(Unclassified& stranger);
+  void refuse(Unclassified& stranger, std::string_view why);
   void log_refusal(const Connection& stranger, std::string_view why);
   void arm_deadline();
   void expire();
@@ -160,7 +164,8 @@ class Mux::Impl {
 Result<std::unique_ptr<Listener>> Mux::Impl::begin_to_listen(const Address& address) {
   return transport.listen(
       address, {.accepted = [this](std::unique_ptr<Connection> connection) { accepted(std::move(connection)); },
-                .failed = [this](const Error& error) { accept_failed(error); }});
+                .failed = [this](const Error& error) { accept_failed(error); },
+                .needs_owner = access_rule->needs_owner()});
 }
 
 void Mux::Impl::accept_failed(const Error& error) {
@@ -178,7 +183,7 @@ void Mux::Impl::accepted(std::unique_ptr<Connection> connection) {
     ++stats.refused;
     return;
   }
-  waiting_.emplace_back(*this, std::make_unique<Counted>(census, std::move(connection), std::move(host)));
+  waiting_.emplace_back(*this, std::make_unique<Counted>(census, access_rule, std::move(connection), std::move(host)));
   Unclassified& newest = waiting_.back();
   newest.self = std::prev(waiting_.end());
   newest.deadline = loop.now() + options.classify_timeout;
@@ -226,8 +231,12 @@ bool Mux::Impl::make_room_for_client(const std::string& host, bool has_secret) {
 void Mux::Impl::classify(Waiting::iterator which, std::string_view bytes) {
   const auto first = static_cast<Tag>(bytes[0]);
   std::shared_ptr<const Service> service = services[first];
-  const bool asks_for_token = first == token_clients_tag && service;
-  if (first < application_tags_begin && !asks_for_token && !which->connection->trusted()) return refuse(*which);
+  if (first < application_tags_begin) {
+    const Peer peer = which->connection->peer();
+    const std::string_view why = first == token_clients_tag && service ? access_rule->refuse_credential(peer)
+                                                                       : access_rule->refuse_untrusted(peer);
+    if (!why.empty()) return refuse(*which, why);
+  }
   if (!service && is_text(first) && begins_with_request_line(bytes)) service = http_service();
   if (!service && is_text(first)) service = default_service;
   if (!service && holds_early_ && first >= application_tags_begin) {
@@ -260,6 +269,15 @@ void Mux::Impl::classify(Waiting::iterator which, std::string_view bytes) {
 }
 
 void Mux::Impl::serve(std::unique_ptr<Counted> connection, const Service& service, std::string_view bytes) {
+  if (const std::string_view why = access_rule->refuse_untrusted(connection->peer());
+      service.admit == Admit::trusted && !why.empty()) {
+    // The protocol is the application's, so only the log can give the reason.
+    ++stats.refused;
+    return log_refusal(
+        *connection,
+        fmt::format("{}. If the service authenticates its clients itself, or is public, add it with Admit::anyone",
+                    why));
+  }
   const auto is_for_members = [](Tag tag) {
     return tag < application_tags_begin && tag != clients_tag && tag != token_clients_tag;
   };
@@ -290,15 +308,10 @@ bool Mux::Impl::serve_silent(Waiting::iterator which) {
   return true;
 }
 
-void Mux::Impl::refuse(Unclassified& stranger) {
+void Mux::Impl::refuse(Unclassified& stranger, std::string_view why) {
   ++stats.refused;
-  log_refusal(*stranger.connection, "it wanted to talk to this member without the secret of the cluster");
-  const Error why(
-      Errc::wrong_cluster,
-      "this cluster has a secret or certificates, which the connection did not use: set Options::secret_file "
-      "(--secret), or the options for a certificate",
-      detail::Cause::credentials);
-  stranger.answer_and_finish(encode_refusal(why));
+  log_refusal(*stranger.connection, why);
+  stranger.answer_and_finish(encode_refusal(Error(Errc::wrong_cluster, std::string(why), detail::Cause::credentials)));
 }
 
 void Mux::Impl::log_refusal(const Connection& stranger, std::string_view why) {
@@ -330,8 +343,9 @@ void Mux::Impl::hold_early_connections(bool holds) {
   arm_deadline();
 }
 
-Result<void> Mux::Impl::claim(std::string_view first_bytes, const ServiceHandler& handler, bool peeked) {
-  if (first_bytes.empty() || !handler)
+Result<void> Mux::Impl::claim(std::string_view first_bytes, const Service& service) {
+  const bool peeked = service.peeked;
+  if (first_bytes.empty() || !service.handler)
     return fail(Errc::invalid_argument, "a service needs a first byte and a handler");
   for (const char byte : first_bytes) {
     const auto tag = static_cast<Tag>(byte);
@@ -345,8 +359,8 @@ Result<void> Mux::Impl::claim(std::string_view first_bytes, const ServiceHandler
       return fail(Errc::invalid_argument,
                   fmt::format("another service has already claimed the first byte 0x{:02x}", tag));
   }
-  const auto service = std::make_shared<const Service>(Service{handler, peeked});
-  for (const char byte : first_bytes) services[static_cast<Tag>(byte)] = service;
+  const auto shared = std::make_shared<const Service>(service);
+  for (const char byte : first_bytes) services[static_cast<Tag>(byte)] = shared;
   return {};
 }
 
@@ -357,8 +371,14 @@ void Mux::Impl::close() {
   if (timer_ != 0) loop.cancel(std::exchange(timer_, 0));
 }
 
-Mux::Mux(Loop& loop, Transport& transport, StreamMuxOptions options, unsigned reserved)
-    : impl_(std::make_unique<Impl>(loop, transport, std::move(options), reserved)) {}
+Mux::Mux(Loop& loop, Transport& transport, StreamMuxOptions options, unsigned reserved, bool trusts_network)
+    : impl_(std::make_unique<Impl>(
+          loop, transport, std::move(options), reserved,
+          AccessRule::Settings{trusts_network, transport.has_secret(), transport.has_certificate()})) {}
+
+AccessRule& Mux::access_rule() {
+  return *impl_->access_rule;
+}
 
 Mux::~Mux() = default;
 
@@ -391,21 +411,21 @@ Address Mux::address() const {
   return impl_->listener ? impl_->listener->address() : Address();
 }
 
-Result<void> Mux::add(Tag tag, ServiceHandler handler) {
+Result<void> Mux::add(Tag tag, ServiceHandler handler, Admit admit) {
   FLOTILLA_ASSERT_ON(impl_->loop);
   const char byte = static_cast<char>(tag);
-  return impl_->claim(std::string_view(&byte, 1), handler, false);
+  return impl_->claim(std::string_view(&byte, 1), {std::move(handler), false, admit});
 }
 
-Result<void> Mux::add_peeked(std::string_view first_bytes, ServiceHandler handler) {
+Result<void> Mux::add_peeked(std::string_view first_bytes, ServiceHandler handler, Admit admit) {
   FLOTILLA_ASSERT_ON(impl_->loop);
-  return impl_->claim(first_bytes, handler, true);
+  return impl_->claim(first_bytes, {std::move(handler), true, admit});
 }
 
-Result<void> Mux::add_default(ServiceHandler handler) {
+Result<void> Mux::add_default(ServiceHandler handler, Admit admit) {
   FLOTILLA_ASSERT_ON(impl_->loop);
   if (impl_->default_service) return fail(Errc::invalid_argument, "the port already has a default service");
-  impl_->default_service = std::make_shared<const Service>(Service{std::move(handler), true});
+  impl_->default_service = std::make_shared<const Service>(Service{std::move(handler), true, admit});
   return {};
 }
 

@@ -13,6 +13,7 @@
 
 #include "base/executor.hpp"
 #include "flotilla/stream.hpp"
+#include "net/links/access_rule.hpp"
 #include "net/wire/transport.hpp"
 
 namespace flotilla::net {
@@ -42,7 +43,9 @@ inline constexpr unsigned reserved_for_members = 64;
 /// Thread: loop.
 class Mux {
  public:
-  Mux(Loop& loop, Transport& transport, StreamMuxOptions options, unsigned reserved = reserved_for_members);
+  /// `trusts_network`: see AccessRule. The default suits a port without a database.
+  Mux(Loop& loop, Transport& transport, StreamMuxOptions options, unsigned reserved = reserved_for_members,
+      bool trusts_network = true);
   ~Mux();
   Mux(const Mux&) = delete;
   Mux& operator=(const Mux&) = delete;
@@ -53,11 +56,12 @@ class Mux {
   /// Makes also_listen() refuse addresses that other machines can reach.
   void keep_local() { is_local_ = true; }
   Address address() const;  ///< empty before listen()
-  Result<void> add(Tag tag, ServiceHandler handler);
-  Result<void> add_peeked(std::string_view first_bytes, ServiceHandler handler);
+  Result<void> add(Tag tag, ServiceHandler handler, Admit admit = Admit::trusted);
+  Result<void> add_peeked(std::string_view first_bytes, ServiceHandler handler, Admit admit = Admit::trusted);
   /// The service for connections that no other service claims and whose first byte is_text(), or that send
   /// nothing before their deadline.
-  Result<void> add_default(ServiceHandler handler);
+  Result<void> add_default(ServiceHandler handler, Admit admit = Admit::trusted);
+  AccessRule& access_rule();  ///< thread: any
   /// See detail::mark_http_service().
   void mark_http_service(Tag first_byte);
   /// Thread: loop, or any after the loop has ended, because destructors call it.

@@ -33,12 +33,12 @@ unsigned connections_possible(unsigned wanted) {
 class Port::Impl {
  public:
   Impl(StreamMuxOptions options, std::function<void(const Error&)> failed, std::shared_ptr<SecretFile> secrets,
-       unsigned reserved)
+       unsigned reserved, bool trusts_network)
       : loop(std::make_shared<AsioLoop>(std::move(failed))),
         tcp(loop, options.dial),
         transport(*loop, tcp, std::move(secrets)),
         services(options.service_threads, threads, options.log_sink),
-        mux(*loop, transport, std::move(options), reserved) {}
+        mux(*loop, transport, std::move(options), reserved, trusts_network) {}
 
   const std::shared_ptr<AsioLoop> loop;  // shared, because sockets may outlive the port
   TcpTransport tcp;
@@ -55,7 +55,7 @@ Port::~Port() {
 }
 
 std::shared_ptr<Port> Port::start(StreamMuxOptions options, std::function<void(const Error&)> failed,
-                                  std::shared_ptr<SecretFile> secrets, unsigned reserved) {
+                                  std::shared_ptr<SecretFile> secrets, unsigned reserved, bool trusts_network) {
   const unsigned possible = connections_possible(options.connections_max);
   if (possible < std::min(options.connections_max, connections_expected)) {
     log_line(
@@ -68,7 +68,8 @@ std::shared_ptr<Port> Port::start(StreamMuxOptions options, std::function<void(c
   options.service_threads = std::max(options.service_threads, 1u);
   if (secrets) secrets->watch();
   std::shared_ptr<Port> port(new Port);
-  port->impl_ = std::make_unique<Impl>(std::move(options), std::move(failed), std::move(secrets), reserved);
+  port->impl_ =
+      std::make_unique<Impl>(std::move(options), std::move(failed), std::move(secrets), reserved, trusts_network);
   port->impl_->loop->start_thread();
   port->impl_->loop->post([threads = port->impl_->threads] { threads.join(); });
   return port;

@@ -17,10 +17,10 @@ class Port : public std::enable_shared_from_this<Port> {
  public:
   /// Starts the thread. Listening begins with mux().listen(). Calls `failed` on the loop thread if a task throws. The
   /// number of connections is limited so that 128 descriptors of the process (RLIMIT_NOFILE) stay free. `secrets`:
-  /// nullptr if members need no secret.
+  /// nullptr if members need no secret. `trusts_network`: see AccessRule.
   static std::shared_ptr<Port> start(StreamMuxOptions options, std::function<void(const Error&)> failed,
-                                     std::shared_ptr<SecretFile> secrets = {},
-                                     unsigned reserved = reserved_for_members);
+                                     std::shared_ptr<SecretFile> secrets = {}, unsigned reserved = reserved_for_members,
+                                     bool trusts_network = true);
   ~Port();
 
   Loop& loop();

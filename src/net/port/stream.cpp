@@ -122,24 +122,24 @@ Result<void> StreamMux::also_listen(const Address& address) {
   if (!impl_) return fail(Error(Errc::closed));
   return impl_->also_listen(address);
 }
-Result<void> StreamMux::service(Tag tag, StreamHandler handler) {
+Result<void> StreamMux::service(Tag tag, StreamHandler handler, Admit admit) {
   if (!impl_) return fail(Error(Errc::closed));
-  return impl_->add(tag, std::move(handler));
+  return impl_->add(tag, std::move(handler), admit);
 }
-Result<void> StreamMux::peeked_service(std::string_view first_bytes, StreamHandler handler) {
+Result<void> StreamMux::peeked_service(std::string_view first_bytes, StreamHandler handler, Admit admit) {
   if (!impl_) return fail(Error(Errc::closed));
-  return impl_->add_peeked(first_bytes, std::move(handler));
+  return impl_->add_peeked(first_bytes, std::move(handler), admit);
 }
-Result<void> StreamMux::default_service(StreamHandler handler) {
+Result<void> StreamMux::default_service(StreamHandler handler, Admit admit) {
   if (!impl_) return fail(Error(Errc::closed));
-  return impl_->add_default(std::move(handler));
+  return impl_->add_default(std::move(handler), admit);
 }
 void StreamMux::remove_service(Tag tag) {
   if (impl_) impl_->remove(tag);
 }
-Result<StreamListener> StreamMux::listen(Tag tag, std::size_t backlog) {
+Result<StreamListener> StreamMux::listen(Tag tag, std::size_t backlog, Admit admit) {
   if (!impl_) return fail(Error(Errc::closed));
-  return impl_->listen(tag, backlog);
+  return impl_->listen(tag, backlog, admit);
 }
 Result<Stream> StreamMux::dial(const Address& address, Tag tag, std::chrono::milliseconds deadline) {
   if (!impl_) return fail(Error(Errc::closed));

@@ -200,8 +200,7 @@ std::shared_ptr<MemoryAccount> StreamImpl::account() {
 
 void StreamImpl::set_stranger(bool stranger) {
   account()->set_stranger(stranger);
-  if (auto* const accepted = dynamic_cast<net::Counted*>(connection_.get()))
-    accepted->set_stranger(stranger ? expulsion() : nullptr);
+  if (net::Counted* const counted = accepted()) counted->set_stranger(stranger ? expulsion() : nullptr);
 }
 
 std::function<void()> StreamImpl::expulsion() {

@@ -14,6 +14,7 @@
 
 #include "base/log_sink.hpp"
 #include "flotilla/stream.hpp"
+#include "net/links/census.hpp"
 #include "net/port/client_memory.hpp"
 #include "net/port/stream_gate.hpp"
 #include "net/wire/transport.hpp"
@@ -92,6 +93,8 @@ class StreamImpl final : public net::ConnectionHandler, public std::enable_share
   std::shared_ptr<MemoryAccount> account();
 
   // Thread: loop.
+  /// Returns nullptr if the stream was dialled, or is closed.
+  net::Counted* accepted() const { return dynamic_cast<net::Counted*>(connection_.get()); }
   void set_stranger(bool stranger);
   void on_expulsion(std::function<void()> handler) { on_expulsion_ = std::move(handler); }
   void on_data(std::string_view bytes) override;

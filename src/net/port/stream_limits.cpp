@@ -45,7 +45,9 @@ void mark_http_service(StreamMux& port, Tag first_byte) {
 }
 
 bool pass_to_default_service(StreamMux& port, Stream& stream, std::string_view consumed) {
-  const auto handler = port.impl() != nullptr ? port.impl()->default_handler() : nullptr;
+  const net::Counted* const connection = stream.valid() ? stream.impl()->accepted() : nullptr;
+  if (port.impl() == nullptr || connection == nullptr) return false;
+  const auto handler = port.impl()->default_handler(connection->peer());
   if (!handler) return false;
   stream.impl()->set_stranger(false);
   stream.impl()->put_back(Bytes(consumed));

@@ -100,24 +100,26 @@ Result<void> StreamMuxImpl::open(const Address& address) {
   return result;
 }
 
-Result<void> StreamMuxImpl::add(Tag tag, StreamHandler handler) {
+Result<void> StreamMuxImpl::add(Tag tag, StreamHandler handler, Admit admit) {
   if (!handler) return fail(Errc::invalid_argument, "a service needs a handler");
-  return add(tag, serve_with(std::move(handler)));
+  return add(tag, serve_with(std::move(handler)), admit);
 }
 
-Result<void> StreamMuxImpl::add_peeked(std::string_view first_bytes, StreamHandler handler) {
+Result<void> StreamMuxImpl::add_peeked(std::string_view first_bytes, StreamHandler handler, Admit admit) {
   if (!handler) return fail(Errc::invalid_argument, "a service needs a handler");
   const Serve serve = serve_with(std::move(handler));
-  return claim(first_bytes, [&] { return port_->mux().add_peeked(first_bytes, handler_of(serve)); });
+  return claim(first_bytes, [&] { return port_->mux().add_peeked(first_bytes, handler_of(serve), admit); });
 }
 
-Result<void> StreamMuxImpl::add_default(StreamHandler handler) {
+Result<void> StreamMuxImpl::add_default(StreamHandler handler, Admit admit) {
   if (!handler) return fail(Errc::invalid_argument, "a service needs a handler");
   const auto shared = std::make_shared<const StreamHandler>(std::move(handler));
   const Serve serve = serve_with([shared](Stream stream) { StreamHandler{*shared}(std::move(stream)); });
-  auto added = claim({}, [&] { return port_->mux().add_default(handler_of(serve)); });
+  auto added = claim({}, [&] { return port_->mux().add_default(handler_of(serve), admit); });
   const std::lock_guard lock(mutex_);
-  if (added) default_ = shared;
+  if (!added) return added;
+  default_ = shared;
+  default_admits_ = admit;
   return added;
 }
 
@@ -125,23 +127,28 @@ void StreamMuxImpl::mark_http_service(Tag first_byte) {
   on_loop([&] { port_->mux().mark_http_service(first_byte); });
 }
 
-std::shared_ptr<const StreamHandler> StreamMuxImpl::default_handler() {
+std::shared_ptr<const StreamHandler> StreamMuxImpl::default_handler(const net::Peer& peer) {
   const std::lock_guard lock(mutex_);
-  return default_.lock();
+  return default_admits_ == Admit::anyone || access_rule().refuse_untrusted(peer).empty() ? default_.lock() : nullptr;
 }
 
 void StreamMuxImpl::serve_clients(Tag tag, StreamHandler handler) {
   const char byte = static_cast<char>(tag);
-  const Result<void> added = claim(std::string_view(&byte, 1),
-                                   [&] { return port_->mux().add(tag, handler_of(serve_with(std::move(handler)))); });
+  const Admit admit = tag == net::token_clients_tag ? Admit::anyone : Admit::trusted;
+  const Result<void> added = claim(std::string_view(&byte, 1), [&] {
+    return port_->mux().add(tag, handler_of(serve_with(std::move(handler))), admit);
+  });
   FLOTILLA_ASSERT(added.has_value());
 }
 
-Result<StreamListener> StreamMuxImpl::listen(Tag tag, std::size_t backlog) {
+Result<StreamListener> StreamMuxImpl::listen(Tag tag, std::size_t backlog, Admit admit) {
   auto listener = std::make_shared<StreamListenerImpl>(weak_from_this(), port_->threads(), tag, backlog);
-  const Result<void> added = add(tag, [this, listener](const std::shared_ptr<StreamImpl>& stream) {
-    if (!listener->add(Stream(stream))) ++backlog_full_;
-  });
+  const Result<void> added = add(
+      tag,
+      [this, listener](const std::shared_ptr<StreamImpl>& stream) {
+        if (!listener->add(Stream(stream))) ++backlog_full_;
+      },
+      admit);
   if (!added) return fail(added.error());
   const std::lock_guard lock(mutex_);
   std::erase_if(listeners_, [](const auto& weak) { return weak.expired(); });
@@ -251,13 +258,13 @@ void StreamMuxImpl::close() {
   if (owns_port_) stop_port();
 }
 
-Result<void> StreamMuxImpl::add(Tag tag, Serve serve) {
+Result<void> StreamMuxImpl::add(Tag tag, Serve serve, Admit admit) {
   if (database_tags_reserved_ && tag < net::application_tags_begin) {
     return fail(Errc::invalid_argument,
                 fmt::format("the database reserves tag 0x{:02x}; use 0x0e to 0x15, or 0x80 and above", tag));
   }
   const char byte = static_cast<char>(tag);
-  return claim(std::string_view(&byte, 1), [&] { return port_->mux().add(tag, handler_of(serve)); });
+  return claim(std::string_view(&byte, 1), [&] { return port_->mux().add(tag, handler_of(serve), admit); });
 }
 
 net::ServiceHandler StreamMuxImpl::handler_of(Serve serve) {

@@ -42,16 +42,17 @@ class StreamMuxImpl : public std::enable_shared_from_this<StreamMuxImpl> {
 
   Result<void> open(const Address& address);
   Result<void> also_listen(const Address& address);
-  Result<void> add(Tag tag, StreamHandler handler);
-  Result<void> add_peeked(std::string_view first_bytes, StreamHandler handler);
-  Result<void> add_default(StreamHandler handler);
+  Result<void> add(Tag tag, StreamHandler handler, Admit admit);
+  Result<void> add_peeked(std::string_view first_bytes, StreamHandler handler, Admit admit);
+  Result<void> add_default(StreamHandler handler, Admit admit);
   void mark_http_service(Tag first_byte);
-  /// nullptr if there is no default service.
-  std::shared_ptr<const StreamHandler> default_handler();
+  /// nullptr if there is no default service, or if it does not admit this peer.
+  std::shared_ptr<const StreamHandler> default_handler(const net::Peer& peer);
+  net::AccessRule& access_rule() const { return port_->mux().access_rule(); }
   /// Gets the streams with one of the tags of clients, which applications cannot claim. Requires: the tag is free.
   void serve_clients(Tag tag, StreamHandler handler);
   ClientMemory& client_memory() const { return *client_memory_; }
-  Result<StreamListener> listen(Tag tag, std::size_t backlog);
+  Result<StreamListener> listen(Tag tag, std::size_t backlog, Admit admit);
   void remove(Tag tag);
   /// Returns a function that ends the dial with `closed`, unless it has ended. That function may outlive the mux.
   std::function<void()> dial(const Address& address, Tag tag, std::chrono::milliseconds deadline,
@@ -75,7 +76,7 @@ class StreamMuxImpl : public std::enable_shared_from_this<StreamMuxImpl> {
   Result<void> claim(std::string_view first_bytes, F&& add);
   /// Gets a new stream on its service thread.
   using Serve = std::function<void(const std::shared_ptr<StreamImpl>&)>;
-  Result<void> add(Tag tag, Serve serve);
+  Result<void> add(Tag tag, Serve serve, Admit admit);
   net::ServiceHandler handler_of(Serve serve);
   void stop_port();
   std::shared_ptr<StreamImpl> make_stream(const std::shared_ptr<net::StreamGate>& gate,
@@ -100,6 +101,7 @@ class StreamMuxImpl : public std::enable_shared_from_this<StreamMuxImpl> {
   std::size_t streams_alive_ = 16;  ///< of streams_, when those that had ended were last removed from it
   std::vector<std::weak_ptr<StreamListenerImpl>> listeners_;
   std::weak_ptr<const StreamHandler> default_;
+  Admit default_admits_ = Admit::trusted;
   StreamMuxStats last_stats_;
   bool closed_ = false;
   std::atomic<std::uint64_t> backlog_full_{0};

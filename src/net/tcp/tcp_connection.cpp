@@ -382,7 +382,7 @@ class TcpSocket final : public Endpoint, public std::enable_shared_from_this<Tcp
 
 class TcpConnection final : public Connection {
  public:
-  explicit TcpConnection(std::shared_ptr<TcpSocket> socket) : socket_(std::move(socket)) {}
+  TcpConnection(std::shared_ptr<TcpSocket> socket, Peer peer) : socket_(std::move(socket)), peer_(peer) {}
   ~TcpConnection() override { socket_->drop(); }
 
   void start(ConnectionHandler& handler) override { socket_->start(handler); }
@@ -393,22 +393,24 @@ class TcpConnection final : public Connection {
   std::size_t unsent_bytes() const override { return socket_->unsent_bytes(); }
   void finish() override { socket_->finish(); }
   Address remote() const override { return socket_->remote(); }
+  Peer peer() const override { return peer_; }
   void give_up_after(Duration unacknowledged) override { socket_->give_up_after(unacknowledged); }
   void move_to(Loop& loop) override { socket_ = socket_->move_to(static_cast<AsioLoop&>(loop).shared_from_this()); }
 
  private:
   std::shared_ptr<TcpSocket> socket_;
+  const Peer peer_;
 };
 
 }  // namespace
 
 Result<std::unique_ptr<Connection>> make_connection(const std::shared_ptr<AsioLoop>& loop, Tcp::socket socket,
-                                                    Address remote) {
+                                                    Address remote, Peer peer) {
   FLOTILLA_ASSERT_ON(*loop);
   ErrorCode error;
   socket.native_non_blocking(true, error);  // it already is; this spares Asio a system call for each read
   if (error) return fail(socket_error("preparing a socket", error.value()));
-  return std::make_unique<TcpConnection>(std::make_shared<TcpSocket>(loop, std::move(socket), std::move(remote)));
+  return std::make_unique<TcpConnection>(std::make_shared<TcpSocket>(loop, std::move(socket), std::move(remote)), peer);
 }
 
 }  // namespace flotilla::net

@@ -15,6 +15,7 @@
 #include <sys/un.h>
 
 #include "base/not_inherited.hpp"
+#include "net/tcp/peer_lookup.hpp"
 #include "net/tcp/tcp_connection.hpp"
 #include "net/wire/address.hpp"
 
@@ -32,7 +33,8 @@ class TcpAcceptor final : public Endpoint, public std::enable_shared_from_this<T
       : loop_(std::move(loop)),
         acceptor_(std::move(acceptor)),
         not_inherited_(acceptor_.native_handle()),
-        events_(std::move(events)) {
+        events_(std::move(events)),
+        peers_(events_.needs_owner) {
     loop_->add(*this);
   }
 
@@ -80,13 +82,14 @@ class TcpAcceptor final : public Endpoint, public std::enable_shared_from_this<T
   }
 
   void accepted(Descriptor fd, const SocketAddress& from) {
+    const Peer peer = peers_.of(fd.get(), from);
     set_stream_options(fd.get());
     Tcp::socket socket(loop_->io());
     ErrorCode error;
     socket.assign(protocol_of(from.family()), fd.get(), error);
     if (error) return events_.failed(socket_error("accepting", error.value()));
     fd.release();
-    auto connection = make_connection(loop_, std::move(socket), to_address(from));
+    auto connection = make_connection(loop_, std::move(socket), to_address(from), peer);
     if (!connection) return events_.failed(connection.error());
     events_.accepted(std::move(*connection));
   }
@@ -103,6 +106,7 @@ class TcpAcceptor final : public Endpoint, public std::enable_shared_from_this<T
   Tcp::acceptor acceptor_;
   NotInherited not_inherited_;
   const AcceptEvents events_;
+  PeerLookup peers_;
   Loop::TimerId timer_ = 0;
   bool dead_ = false;
 };

@@ -113,6 +113,7 @@ std::optional<Error> read_credentials(const CredentialFiles& files, Credentials&
   const bool only_verifies = files.only_dials && files.secrets.empty() && !files.authority.empty();
   if (!files.certificate.empty() || only_verifies) take(read_certificates(files), known.context);
   known.server_names = files.server_names;
+  known.accepts_dialled_host = files.accepts_dialled_host;
   known.authority = known.context != nullptr && !files.authority.empty();
   return error;
 }

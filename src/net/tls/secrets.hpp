@@ -39,6 +39,7 @@ struct Credentials {
   std::shared_ptr<ssl_ctx_st> context;         ///< with the certificate, if there is one
   bool authority = false;                      ///< a certificate that the authority has signed is as good as the secret
   std::vector<std::string> server_names = {};  ///< see ClientOptions
+  bool accepts_dialled_host = false;           ///< a dial puts its own host in front of `server_names`
 
   /// Whether members must prove who they are.
   bool required() const { return secrets != nullptr || authority; }
@@ -59,6 +60,7 @@ struct CredentialFiles {
   std::filesystem::path authority;
   bool only_dials = false;  ///< the certificate need not be valid for a server, and may be missing beside an authority
   std::vector<std::string> server_names = {};
+  bool accepts_dialled_host = false;
 };
 
 /// Refuses files with secrets and keys that other users can read. Thread: any, because the two loops of a Client share one.

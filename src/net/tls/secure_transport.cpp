@@ -8,6 +8,7 @@
 
 #include "flotilla/detail/cause.hpp"
 #include "net/tls/tls_connection.hpp"
+#include "net/wire/address.hpp"
 #include "net/wire/known_hosts.hpp"
 
 namespace flotilla::net {
@@ -109,15 +110,19 @@ class SecureDial : public std::enable_shared_from_this<SecureDial> {
 
 Result<std::unique_ptr<Listener>> SecureTransport::listen(const Address& address, AcceptEvents events) {
   if (!secrets_) return transport_.listen(address, std::move(events));
-  auto accepted = [this, accepted = std::move(events.accepted)](std::unique_ptr<Connection> connection) {
+  events.accepted = [this, accepted = std::move(events.accepted)](std::unique_ptr<Connection> connection) {
     accepted(std::make_unique<TlsConnection>(loop_, std::move(connection), secrets_->current(), false));
   };
-  return transport_.listen(address, {.accepted = std::move(accepted), .failed = std::move(events.failed)});
+  return transport_.listen(address, std::move(events));
 }
 
 std::shared_ptr<void> SecureTransport::dial(const Address& address, Duration timeout, DialDone done) {
-  const Credentials now = secrets_ ? secrets_->current() : Credentials();
+  Credentials now = secrets_ ? secrets_->current() : Credentials();
   if (!now.required()) return transport_.dial(address, timeout, std::move(done));
+  if (const auto parts = parse_address(address); parts && now.accepts_dialled_host) {
+    std::erase(now.server_names, parts->host);
+    now.server_names.insert(now.server_names.begin(), parts->host);
+  }
   const auto dial = std::make_shared<SecureDial>(loop_, transport_, now, address, timeout, std::move(done));
   dial->dial();
   return dial;

@@ -136,8 +136,9 @@ bool has_server_name(SSL* ssl, const std::vector<std::string>& names) {
 }
 
 /// A proxy may choose its certificate by this name (SNI), which must not be an IP address.
-void announce_server_name(SSL* ssl, const std::vector<std::string>& names) {
-  if (names.size() != 1) return;
+void announce_server_name(SSL* ssl, const Credentials& credentials) {
+  const std::vector<std::string>& names = credentials.server_names;
+  if (names.empty() || (names.size() > 1 && !credentials.accepts_dialled_host)) return;
   std::string name = names.front();
   if (name.find(':') == std::string::npos && name.find_first_not_of("0123456789.") != std::string::npos)
     SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, name.data());
@@ -353,7 +354,7 @@ void TlsConnection::begin(bool dial) {
                    const_cast<std::vector<Secret>*>(credentials_.secrets.get()));  // OpenSSL has no const here
   // Clients of the application need no certificate.
   SSL_set_verify(ssl_.get(), dial || credentials_.authority ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);
-  if (dial) announce_server_name(ssl_.get(), credentials_.server_names);
+  if (dial) announce_server_name(ssl_.get(), credentials_);
   if (dial) return SSL_set_connect_state(ssl_.get());
   make_server(ssl_.get());
   SSL_set_msg_callback(ssl_.get(), on_message);
@@ -384,6 +385,13 @@ void TlsConnection::move_to(Loop& loop) {
   handler_ = nullptr;
   started_ = advancing_ = false;
   alive_ = std::make_shared<const bool>(true);
+}
+
+Peer TlsConnection::peer() const {
+  Peer peer = inner_->peer();
+  peer.is_encrypted = state_ == State::open;
+  peer.has_secret = trusted_ && credentials_.required();
+  return peer;
 }
 
 void TlsConnection::pause() {
@@ -482,7 +490,10 @@ bool TlsConnection::advance_handshake() {
   }
   if (!has_server_name(ssl_.get(), credentials_.server_names)) {
     fail(Error(Errc::wrong_cluster,
-               fmt::format("its certificate is not valid for {}", fmt::join(credentials_.server_names, " or "))));
+               fmt::format("its certificate is not valid for {}{}", fmt::join(credentials_.server_names, " or "),
+                           credentials_.accepts_dialled_host ? ". If it is for another name of your members, name that "
+                                                               "with --server-name or ClientOptions::server_names"
+                                                             : "")));
     return false;
   }
   state_ = State::open;

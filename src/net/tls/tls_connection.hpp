@@ -51,7 +51,7 @@ class TlsConnection final : public Connection, private ConnectionHandler {
   void finish() override;
   Address remote() const override { return inner_->remote(); }
   void give_up_after(Duration unacknowledged) override { inner_->give_up_after(unacknowledged); }
-  bool trusted() const override { return trusted_; }
+  Peer peer() const override;
   bool unfinished() const override { return state_ == State::handshake; }
   void move_to(Loop& loop) override;
 

@@ -28,6 +28,14 @@ class ConnectionHandler {
   ~ConnectionHandler() = default;
 };
 
+/// What is known about the other side of an accepted connection.
+struct Peer {
+  bool is_local = false;  ///< it is on this machine
+  bool is_owner = false;  ///< the kernel says that it belongs to the user of this process, or to root
+  bool is_encrypted = false;
+  bool has_secret = false;  ///< it has proved that it knows the secret, or has a certificate of the authority
+};
+
 /// One byte stream. Thread: loop.
 ///
 /// The destructor closes the connection, and no event follows. Unsent data still leaves as far as the operating system
@@ -54,9 +62,7 @@ class Connection {
   /// Sends the end of the stream after all queued data.
   virtual void finish() = 0;
   virtual Address remote() const = 0;
-  /// Whether members may use the connection. If the cluster has a secret, the other side must have proved that it knows
-  /// it.
-  virtual bool trusted() const { return true; }
+  virtual Peer peer() const { return {}; }
   /// Whether the connection is still being set up, though the other side has sent something.
   virtual bool unfinished() const { return false; }
   /// Breaks the connection if the other side acknowledges no data for this long. The default is a minute, so that slow
@@ -77,12 +83,16 @@ class Listener {
 struct AcceptEvents {
   std::function<void(std::unique_ptr<Connection>)> accepted;
   std::function<void(const Error&)>
-      failed;  ///< a connection could not be accepted; the listener tries again after a delay
+      failed;                ///< a connection could not be accepted; the listener tries again after a delay
+  bool needs_owner = false;  ///< otherwise, Peer::is_owner may be false for everybody
 };
 
 class Transport {
  public:
   virtual ~Transport() = default;
+  /// Whether members prove who they are, with a secret or with certificates of an authority.
+  virtual bool has_secret() const { return false; }
+  virtual bool has_certificate() const { return false; }
   [[nodiscard]] virtual Result<std::unique_ptr<Listener>> listen(const Address& address, AcceptEvents events) = 0;
   /// Calls `done` once on the loop thread, after this call has returned. Destroying the handle cancels the dial.
   using DialDone = std::function<void(Result<std::unique_ptr<Connection>>)>;

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/printable.hpp"
+#include "flotilla/detail/cause.hpp"
 #include "flotilla/encoding.hpp"
 #include "state/access/permissions.hpp"
 
@@ -77,6 +78,27 @@ std::optional<Index> creation_index_of(const ReadTxn& txn, std::string_view name
   return Index{creation.index};
 }
 
+std::string restore_mark_key(std::string_view name) {
+  return fmt::format("/{}/restored", name);
+}
+
+void mark_restored(WriteTxn& txn, std::string_view name) {
+  txn.table(consumers_table).put(restore_mark_key(name), "");
+}
+
+Error restored_consumer(std::string_view name) {
+  return {Errc::wrong_cluster,
+          fmt::format(
+              "the database was restored, so the receiver of the consumer {0} may have changes that it has lost. Run "
+              "`flotilla consumer reset {0}`, and rebuild the receiver's copy",
+              name),
+          detail::Cause::another_branch};
+}
+
+std::vector<std::string> consumer_reset_args(std::string_view name) {
+  return {"reset", std::string(name), ""};
+}
+
 std::vector<std::string> consumer_creation_args(std::string_view name, model::Interest interest) {
   for (auto* const names : {&interest.tables, &interest.topics}) {
     std::ranges::sort(*names);
@@ -105,6 +127,9 @@ Result<Bytes> change_consumers(WriteTxn& txn, const Args& args, const EntryRules
   auto table = txn.table(consumers_table);
   auto consumer = consumer_in(table.get(name), name);
   if (!consumer) return fail(consumer.error());
+  if ((args[0] == "reset" || args[0] == "remove") && table.contains(restore_mark_key(name)))
+    table.remove(restore_mark_key(name));
+  if (args[0] == "reset") return Bytes();
   if (args[0] == "remove") {
     table.remove(name);
     if (rules.records_consumer_start) table.remove(creation_key(name));

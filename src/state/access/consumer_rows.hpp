@@ -28,6 +28,13 @@ Result<StoredConsumer> consumer_in(std::optional<std::string_view> row, std::str
 /// Returns the index of the entry that created the consumer, or nullopt if that has not recorded it.
 std::optional<Index> creation_index_of(const ReadTxn& txn, std::string_view name, const StoredConsumer& consumer);
 
+/// The row at this key exists from a restore until the consumer is reset.
+std::string restore_mark_key(std::string_view name);
+void mark_restored(WriteTxn& txn, std::string_view name);
+/// Why the reads of a marked consumer fail.
+Error restored_consumer(std::string_view name);
+
+std::vector<std::string> consumer_reset_args(std::string_view name);
 std::vector<std::string> consumer_creation_args(std::string_view name, model::Interest interest);
 std::vector<std::string> consumer_removal_args(std::string_view name);
 std::vector<std::string> acknowledgement_args(std::string_view name, Index position);

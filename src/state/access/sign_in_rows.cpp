@@ -56,11 +56,6 @@ std::vector<KeyedSignIn> sign_ins_at(const Table& tokens, std::string_view prefi
   return found;
 }
 
-void remove_sign_in(WriteTable& tokens, std::string_view key, LogTime end) {
-  tokens.remove(key);
-  tokens.remove(sign_in_end_key(end, key));
-}
-
 std::optional<PlannedSweep> planned_sweep(WriteTxn& txn) {
   const auto row = txn.table(tokens_table).get(sweep_key);
   PlannedSweep planned;
@@ -246,6 +241,11 @@ void sweep_sign_ins(WriteTxn& txn) {
     tokens.remove(key);
   }
   plan_sweep(txn, next);
+}
+
+void remove_sign_in(WriteTable& tokens, std::string_view key, LogTime end) {
+  tokens.remove(key);
+  tokens.remove(sign_in_end_key(end, key));
 }
 
 void remove_sign_ins(WriteTable tokens, std::string_view issuer, std::string_view user) {

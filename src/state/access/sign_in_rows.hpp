@@ -58,6 +58,8 @@ Result<Bytes> add_sign_in(WriteTxn& txn, const Args& args, const EntryRules& rul
 Result<Bytes> sign_out(WriteTxn& txn, const Args& args);
 void sweep_sign_ins(WriteTxn& txn);
 
+/// `end` is that of the row at `key`.
+void remove_sign_in(WriteTable& tokens, std::string_view key, LogTime end);
 /// Removes all sign-ins of one user of this issuer.
 void remove_sign_ins(WriteTable tokens, std::string_view issuer, std::string_view user);
 

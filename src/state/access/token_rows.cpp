@@ -11,6 +11,7 @@
 #include "flotilla/encoding.hpp"
 #include "flotilla/model/sign_ins.hpp"
 #include "state/access/sign_in_rows.hpp"
+#include "state/access/suspension.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -105,10 +106,13 @@ Result<Bytes> rotate_secret(WriteTxn& txn, const Args& args) {
 }
 
 Result<Bytes> revoke_token(WriteTxn& txn, std::string_view name) {
+  const bool is_suspended = is_token_name(name) && txn.table(tokens_table).contains(suspended_key(name));
+  if (is_suspended) restrict_token(txn, suspended_key(name), std::nullopt);
   if (const auto token = token_named(txn, name)) {
     for (const TokenSecret& secret : token->secrets) cancel_expiry(txn, secret);
   }
-  return remove_token_row(txn, name);
+  const auto removed = remove_token_row(txn, name);
+  return is_suspended ? Bytes() : removed;
 }
 
 std::vector<std::uint64_t> expired_secrets(std::optional<std::string_view> row) {
@@ -126,18 +130,23 @@ void remember_expiry(WriteTable tokens, const TokenSecret& secret) {
 
 /// Removes a secret when its timer fires, or the whole token if that is its newest secret. It does not check the time,
 /// because a restore that sets the log time back moves the timer, but not the expiry in the row.
-void expire_secret(WriteTxn& txn, std::string_view name, std::string_view id) {
+void expire_secret(WriteTxn& txn, std::string_view key, std::string_view id) {
   const auto has_id = [id](const TokenSecret& secret) { return std::to_string(secret.id()) == id; };
-  auto token = token_named(txn, name);
+  auto token = token_in_key(key).empty() ? std::nullopt : decode_token(txn.table(tokens_table).get(key));
   if (!token) return;
   for (const TokenSecret& secret : token->secrets) {
     if (has_id(secret)) remember_expiry(txn.table(tokens_table), secret);
   }
   if (has_id(token->secrets.back())) {
-    txn.table(tokens_table).remove(name);
+    txn.table(tokens_table).remove(key);
   } else if (std::erase_if(token->secrets, has_id) > 0) {
-    txn.table(tokens_table).put(name, encode_value(*token));
+    txn.table(tokens_table).put(key, encode_value(*token));
   }
+}
+
+/// The application's routes decide what a visitor may call, so these only keep out what belongs to the library.
+model::Rights rights_of_visitor() {
+  return {.commands = {"*"}, .queries = {"*"}, .read = {"*"}, .write = {"*"}};
 }
 
 /// A signed-in user inherits the issuer's permissions, but can neither administer nor issue sign-ins.
@@ -197,6 +206,7 @@ std::optional<StoredToken> decode_token(std::optional<std::string_view> row) {
 }
 
 Result<StoredToken> token_of(const CallerName& caller, const TokenLookup& row_of, LogTime time) {
+  if (caller.name == model::visitor) return StoredToken{.rights = rights_of_visitor()};
   if (CallerParts::of(caller.name).user) {
     auto issuer = issuer_of(caller, row_of, time);
     if (issuer) reduce_for_user(issuer->rights);
@@ -219,6 +229,7 @@ bool has_expired_recently(std::uint64_t secret, const TokenLookup& row_of) {
 }
 
 model::Rights rights_of_caller(const Table& tokens, std::string_view caller) {
+  if (caller == model::visitor) return rights_of_visitor();
   const auto parts = CallerParts::of(caller);
   model::Rights rights = decode_token(tokens.get(parts.token)).value_or(StoredToken()).rights;
   if (parts.user) reduce_for_user(rights);
@@ -298,6 +309,25 @@ Result<StoredToken> declare_token(WriteTxn& txn, std::string_view name, std::str
   return token;
 }
 
+void restrict_token(WriteTxn& txn, std::string_view key, std::optional<StoredToken> restricted) {
+  WriteTable tokens = txn.table(tokens_table);
+  const std::vector<TokenSecret> wanted =
+      restricted ? std::exchange(restricted->secrets, {}) : std::vector<TokenSecret>();
+  StoredToken stored = decode_token(tokens.get(key)).value_or(StoredToken());
+  for (TokenSecret& secret : stored.secrets) {
+    const auto same = std::ranges::find(wanted, secret.hash, &TokenSecret::hash);
+    if (same == wanted.end()) {
+      cancel_expiry(txn, secret);
+      continue;
+    }
+    if (same->end) set_expiry(txn, token_in_key(key), secret, *same->end);
+    restricted->secrets.push_back(secret);
+  }
+  if (!restricted) return void(tokens.remove(key));
+  restricted->form = StoredToken().form;
+  tokens.put(key, encode_value(*restricted));
+}
+
 Result<Bytes> change_tokens(WriteTxn& txn, const Args& args, const EntryRules& rules) {
   if (const std::string_view caller = txn.caller(); !caller.empty()) {
     const auto allowed = permit_token_change(caller, rights_of_caller(txn.table(tokens_table), caller), args);
@@ -306,6 +336,7 @@ Result<Bytes> change_tokens(WriteTxn& txn, const Args& args, const EntryRules& r
   if ((args.size() == 5 || args.size() == 6) && args[0] == "sign_in") return add_sign_in(txn, args, rules);
   if (args.size() >= 2 && args.size() <= 4 && args[0] == "sign_out") return sign_out(txn, args);
   if (args.size() == 1 && args[0] == "sweep") return sweep_sign_ins(txn), Bytes();
+  if (args.size() == 1 && args[0] == "confirm") return confirm_suspended(txn), Bytes();
   if (args.size() == 3 && args[0] == "declare")
     return declare_token(txn, args[1], args[2]).map([](const StoredToken&) { return Bytes(); });
   if ((args.size() == 4 || args.size() == 5) && args[0] == "create") return create_token(txn, args);
@@ -313,6 +344,7 @@ Result<Bytes> change_tokens(WriteTxn& txn, const Args& args, const EntryRules& r
   if (args.size() == 2 && args[0] == "revoke") return revoke_token(txn, args[1]);
   if (args.size() != 3 || args[0] != "expire") return fail(token_usage());
   expire_secret(txn, args[1], args[2]);
+  expire_secret(txn, suspended_key(args[1]), args[2]);
   return Bytes();
 }
 

@@ -82,6 +82,8 @@ Result<void> permit_token_change(std::string_view caller, const model::Rights& r
 Result<StoredToken> valid_token(WriteTxn& txn, std::string_view name);
 /// Creates an issuer without a secret, or updates its permissions. `rights` is an encoded model::Rights.
 Result<StoredToken> declare_token(WriteTxn& txn, std::string_view name, std::string_view rights);
+/// Replaces the token at `key` by a version with some of its secrets, which may end earlier. nullopt removes it.
+void restrict_token(WriteTxn& txn, std::string_view key, std::optional<StoredToken> restricted);
 /// The command.
 Result<Bytes> change_tokens(WriteTxn& txn, const Args& args, const EntryRules& rules);
 

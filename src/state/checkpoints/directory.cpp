@@ -20,6 +20,7 @@ constexpr std::string_view new_link_name = "state.link.tmp";
 constexpr std::string_view quarantine_name = "quarantine";
 constexpr std::string_view prefix = "state.";
 constexpr std::string_view copy_prefix = "state.copy-";
+constexpr std::string_view removed_prefix = "state.removed-";
 constexpr std::string_view compacted_prefix = "state.compact-";
 
 std::string name_of(std::uint64_t number) {
@@ -42,7 +43,7 @@ bool is_ours(std::string_view name) {
   if (name == new_link_name || number_of(name)) return true;
   if (!name.ends_with(end)) return false;
   name.remove_suffix(end.size());
-  for (const std::string_view made : {copy_prefix, compacted_prefix}) {
+  for (const std::string_view made : {copy_prefix, compacted_prefix, removed_prefix}) {
     if (name.starts_with(made)) return number_of(fmt::format("{}{}", prefix, name.substr(made.size()))).has_value();
   }
   return number_of(name).has_value();
@@ -319,7 +320,17 @@ bool Directory::remove_quarantine(const std::filesystem::path& data_dir, files::
 }
 
 void Directory::discard(const std::filesystem::path& database, files::FileSystem& files) {
-  if (!database.empty()) static_cast<void>(files.remove(database));
+  if (!database.empty()) static_cast<void>(remove_database(database, files));
+}
+
+Result<void> Directory::remove_database(const std::filesystem::path& database, files::FileSystem& files) {
+  const auto number = number_of(database.filename().string());
+  const std::filesystem::path doomed =
+      database.parent_path() / fmt::format("{}{}.tmp", removed_prefix, number.value_or(0));
+  // On a full disk, even the new name may fail, and the space matters more.
+  if (!number || !files.rename(database, doomed)) return files.remove(database);
+  static_cast<void>(files.sync_directory(database.parent_path()));
+  return files.remove(doomed);
 }
 
 }  // namespace flotilla::state

@@ -95,6 +95,8 @@ class Directory {
   static bool remove_quarantine(const std::filesystem::path& data_dir, files::FileSystem& files);
   /// Removes a database that is not in force. If that fails, the next start removes it.
   static void discard(const std::filesystem::path& database, files::FileSystem& files);
+  /// Renames a state.N before it removes it, so that no start takes the rest of it for a database that has lost files.
+  [[nodiscard]] static Result<void> remove_database(const std::filesystem::path& database, files::FileSystem& files);
   /// The database that publish() replaced.
   std::filesystem::path replaced() const { return numbered(replaced_); }
 

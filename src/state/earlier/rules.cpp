@@ -54,6 +54,7 @@ EntryRules rules_of(const raft::Entry& entry, const CommandPayload& call, const 
                    .needs_registered_sequences = false,
                    .checks_selections = false,
                    .refuses_narrowed_numbers = false,
+                   .refuses_unordered_elements = false,
                    .needs_name_edits = false,
                    .adaptive_number = 4'001};
   // Release 1.3 followed its new rules only once all voters had started with it, and it was the first to record a build.

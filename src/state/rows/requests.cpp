@@ -21,6 +21,10 @@ std::uint64_t hash_of(const CommandPayload& command) {
   // The rerun of a transaction has other reads and writes, so only its label counts.
   if (is_transaction_command(command.name) && !command.args.empty())
     return ~XXH3_64bits(command.args[0].data(), command.args[0].size());
+  if (command.caller.name == model::visitor) {  // the ids that 1.3 has remembered for visitors cover no caller
+    const std::string content = encode_content(command.name, command.args);
+    return XXH3_64bits(content.data(), content.size());
+  }
   return XXH3_64bits(command.content.data(), command.content.size());
 }
 

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "flotilla/detail/passed.hpp"
+#include "flotilla/passed.hpp"
 #include "state/txn/running_command.hpp"
 #include "state/txn/write_txn_state.hpp"
 

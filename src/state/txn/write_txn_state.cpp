@@ -15,6 +15,7 @@
 #include "commands/command_label.hpp"
 #include "commands/declarations.hpp"
 #include "flotilla/command.hpp"
+#include "flotilla/detail/running_entry.hpp"
 #include "state/access/token_rows.hpp"
 #include "state/rows/failed_timers.hpp"
 #include "state/rows/rows.hpp"
@@ -127,6 +128,10 @@ void WriteTxnState::follow(const state::EntryRules& rules) noexcept {
 
 state::EntryRules rules_in_force() noexcept {
   return running_command.state == nullptr ? state::EntryRules() : running_command.state->rules();
+}
+
+bool refuses_unordered_elements() noexcept {
+  return rules_in_force().refuses_unordered_elements;
 }
 
 Result<void> WriteTxnState::act_for(const state::CallerName& caller, std::string_view command) {

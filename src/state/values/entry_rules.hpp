@@ -42,7 +42,8 @@ struct EntryRules {
   bool needs_registered_sequences = true;
   bool checks_selections = true;  ///< a bound or a cursor must belong to its selection
   bool refuses_narrowed_numbers = true;
-  bool needs_name_edits = true;  ///< otherwise, a new name in an old position is a rename
+  bool refuses_unordered_elements = true;  ///< of a Redis sorted set
+  bool needs_name_edits = true;            ///< otherwise, a new name in an old position is a rename
 
   /// A number of rows per second that stands for an adaptive pace. New entries have StepDetails::is_adaptive instead.
   std::optional<std::uint32_t> adaptive_number = {};

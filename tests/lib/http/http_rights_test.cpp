@@ -83,6 +83,7 @@ std::map<std::string, std::vector<Attempt>> attempts() {
       {"DELETE /consumers/{name}", {{"/consumers/c", {"admin"}, 501}}},
       {"GET /consumers/{name}/events", {{"/consumers/c/events", {"writer", "consumer"}, 404}}},
       {"POST /consumers/{name}/acknowledge", {{"/consumers/c/acknowledge?position=1", {"writer", "consumer"}, 404}}},
+      {"POST /consumers/{name}/reset", {{"/consumers/c/reset", {"admin"}, 501}}},
       {"POST /sign-ins",
        {{"/sign-ins", {"issuer", "admin"}, 200, R"({"user":"bob","seconds":3600,"issuer":"issuer"})"}}},
       {"DELETE /sign-ins/{user}", {{"/sign-ins/bob?issuer=issuer", {"issuer", "admin"}, 204}}},
@@ -94,7 +95,7 @@ std::map<std::string, std::vector<Attempt>> attempts() {
       {"GET /backup", {{"/backup", {"admin"}}}},
       {"GET /members", {{"/members", {"admin", "monitor"}}}},
       {"POST /members", {{"/members", {"admin"}, 400, "{}"}}},
-      {"PUT /members", {{"/members", {"admin"}, 400, "{}"}}},
+      {"PUT /members", {{"/members", {"admin"}, 428, "{}"}}},
       {"DELETE /members/{id}", {{"/members/00000000000000ab", {"admin"}, 204}}},
       {"POST /members/{id}/promote", {{"/members/00000000000000ab/promote", {"admin"}, 400}}},
       {"POST /members/{id}/replace", {{"/members/00000000000000ab/replace", {"admin"}, 400, member}}},
@@ -371,7 +372,7 @@ TEST_CASE("a named token works from any address, also if the member has no token
   http::beast::request_header<> request;
   request.method(http::beast::verb::get);
   request.set("Host", "localhost");
-  const auto admission = [&] { return http::admit(request, false, "192.0.2.1:1", HttpOptions()); };
+  const auto admission = [&] { return http::admit(request, false, {"a stranger"}, HttpOptions()); };
   CHECK(admission().objection.value().status == http::beast::status::forbidden);
   request.set("Accept", "text/html,*/*");
   CHECK(admission().objection.value().status == http::beast::status::unauthorized);

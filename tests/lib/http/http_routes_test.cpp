@@ -4,6 +4,7 @@
 #include <stdexcept>
 #include <thread>
 
+#include "flotilla/detail/host.hpp"
 #include "flotilla/model/sign_ins.hpp"
 #include "flotilla/replay.hpp"
 #include "flotilla/routes.hpp"
@@ -333,6 +334,21 @@ TEST_CASE("routes: their origins may call them, and no built-in route") {
   Site open(routes, {.token = "root"});
   CHECK(shared(open.ask("GET", "/api/open", "", foreign)) == "200 *");
   CHECK(shared(open.ask("GET", "/tables", "", foreign + bearer("root"))) == "403 ");
+}
+
+TEST_CASE("routes: a visitor is a caller of its own, and gets the results that were remembered without one") {
+  static constexpr Command<std::string()> name_caller{"name_caller"};
+  web::Routes routes;
+  routes.allow_visitors(name_caller).post("/api/who", web::anyone, [](Request& request) {
+    return web::Response{200, request.call(name_caller()) + std::string(request.caller())};
+  });
+  Site site(routes, {}, {}, counting().add(name_caller, [](WriteTxn& txn) { return std::string(txn.caller()); }));
+  CHECK(site.brief("POST", "/api/who") == "200 (visitor)(visitor)");
+  CHECK_FALSE(model::create_token(site.db(), model::visitor, {}));
+
+  // Release 1.3 logged a visitor's call as one of the application.
+  CHECK(site.db().call(count_up(), {.request_id = "#old"}) == 1U);
+  CHECK(site.db().call(count_up(), {.request_id = "#old", .caller = detail::visitor_caller()}) == 1U);
 }
 
 TEST_CASE("routes: visitors whose handlers block delay nobody else, and their queue is bounded") {

@@ -1,5 +1,5 @@
 // A consumer and restores, among outages of archives, crashes, replaced members, old copies and a leap of the clocks. The
-// consumer's copy and each restore must equal the model. This has a cluster of its own, because no other feature's model
+// consumer's copy and each restore must equal the model, and no restore may revive a token. This has a cluster of its own, because no other feature's model
 // can go back in time.
 #include "db/consumers/event_pages.hpp"
 #include "journal/journal.hpp"
@@ -7,6 +7,7 @@
 #include "repair/archive_check.hpp"
 #include "repair/archive_restore.hpp"
 #include "state/access/consumer_rows.hpp"
+#include "state/access/suspension.hpp"
 
 namespace flotilla::lifecycle::history {
 
@@ -39,6 +40,7 @@ class Life {
  public:
   explicit Life(World& world) : world_(world), cluster_(world.draw(10'000), draw_options(world)) {
     subscribe();
+    change_tokens();
     write();
   }
 
@@ -49,9 +51,22 @@ class Life {
       const std::uint64_t time = std::stoull(cluster_.call("set", {key, value}));
       rows_[key] = value;
       if (value.empty()) rows_.erase(key);
-      moments_.push_back({cluster_.running().status().cluster_id, time, rows_});
+      moments_.push_back({cluster_.running().status().cluster_id, time, rows_, tokens_});
       cluster_.scheduler.run_for(30ms);
     }
+  }
+
+  /// Creates a token, and may revoke one. Names are never used again.
+  void change_tokens() {
+    const std::string name = fmt::format("token{}", ++values_);
+    cluster_.call(tokens_command, state::creation_args(name, fmt::format("{:<32}", values_), {}));
+    tokens_.insert(name);
+    if (world_.draw(2) == 0) return;
+    const std::string revoked = *std::next(tokens_.begin(), static_cast<std::ptrdiff_t>(world_.draw(tokens_.size())));
+    cluster_.call(tokens_command, state::revocation_args(revoked));
+    tokens_.erase(revoked);
+    ever_revoked_.insert(revoked);
+    revocations_.push_back({revoked, moments_.size(), branch_begin_});
   }
 
   void unmount() {
@@ -91,7 +106,10 @@ class Life {
     world_.count("returns to old copies");
     for (const auto& member : cluster_.members) install(*member, place("copy" + member->host()));
     rows_ = moments_.at(copied_ - 1).rows;
-    if (has_leapt_) moments_.resize(copied_);  // the times of both branches may overlap
+    if (has_leapt_) {  // the times of both branches may overlap
+      moments_.resize(copied_);
+      std::erase_if(revocations_, [&](const Revocation& one) { return one.next_moment >= copied_; });
+    }
     go_on_from_fork();
   }
 
@@ -112,19 +130,19 @@ class Life {
     const auto report =
         repair::check_archive(files::posix_file_system(), place("merged"), moments_.back().cluster).value();
     if (!report.problems.empty()) throw Violation("an archive is unsound", report.problems.front());
-    restore(moments_.back());
-    restore(moments_.at(world_.draw(moments_.size())));
+    if (!restore(moments_.size() - 1)) throw Violation("the newest moment is refused", "it is on the live branch");
+    restore(world_.draw(moments_.size()));
   }
 
   void restore_cluster() {
     merge_archives();
     stop_all();
-    const Moment moment = moments_.at(world_.draw(moments_.size()));
+    const std::size_t moment = world_.draw(moments_.size());
     for (const auto& member : cluster_.members) {
-      restore(moment);
+      if (!restore(moment)) return cluster_.revive();
       install(*member, place("restored"));
     }
-    rows_ = moment.rows;
+    rows_ = moments_.at(moment).rows;
     copied_ = 0;
     go_on_from_fork();
   }
@@ -154,6 +172,12 @@ class Life {
     ClusterId cluster;
     std::uint64_t time = 0;
     Rows rows;
+    std::set<std::string> tokens;
+  };
+  struct Revocation {
+    std::string token;
+    std::size_t next_moment = 0;
+    std::size_t branch_begin = 0;
   };
 
   ArchivedMember& any() { return *cluster_.members.at(world_.draw(member_count)); }
@@ -190,6 +214,9 @@ class Life {
   void go_on_from_fork() {
     cluster_.revive();
     cluster_.scheduler.run_for(500ms);
+    branch_begin_ = moments_.size();
+    cluster_.settle();
+    tokens_ = working_tokens(cluster_.running().member().read().value());
     const bool is_accepted = std::ranges::any_of(cluster_.members, [&](const auto& member) {
       return member->member().storage().journal()->digest_at(position_.index).value_or(std::nullopt) ==
              position_.digest;
@@ -216,12 +243,41 @@ class Life {
     for (const auto& member : cluster_.members) copy_tree(member->options().journal_dir, place("merged"));
   }
 
-  void restore(const Moment& moment) {
+  static std::set<std::string> working_tokens(const ReadTxn& txn) {
+    std::set<std::string> names;
+    for (const auto [key, row] : txn.table(state::tokens_table).all()) {
+      if (state::is_token_name(key)) names.emplace(key);
+    }
+    return names;
+  }
+
+  /// Revocations on the moment's own branch must apply. Those on other branches may.
+  void check_tokens(std::size_t moment, const ReadTxn& txn) {
+    const std::set<std::string> working = working_tokens(txn);
+    const std::set<std::string>& former = moments_.at(moment).tokens;
+    if (!std::ranges::includes(former, working)) throw Violation("a restore has a later token", *working.rbegin());
+    for (const Revocation& one : revocations_) {
+      if (one.branch_begin > moment || one.next_moment <= moment || !former.contains(one.token)) continue;
+      if (working.contains(one.token)) throw Violation("a restore revives a token", one.token);
+      world_.count("revocations that outlast a restore");
+    }
+    for (const std::string& token : former) {
+      if (working.contains(token)) world_.count("tokens that outlast a restore");
+      if (!working.contains(token) && !ever_revoked_.contains(token) &&
+          !txn.table(state::tokens_table).contains(state::suspended_key(token)))
+        throw Violation("a restore loses a token", token);
+    }
+  }
+
+  /// Returns false if the restore refuses to choose a branch, which it may only after a leap of the clocks.
+  bool restore(std::size_t number) {
+    const Moment& moment = moments_.at(number);
     constexpr std::size_t map_bytes = 4U << 20;
     const auto done = repair::restore_moment(
         {.files = files::posix_file_system(), .random = cluster_.scheduler.random(), .prepare_ahead = false},
         {.archive = place("merged"), .cluster = moment.cluster, .time = moment.time, .map_bytes = map_bytes},
         vacant("restored"));
+    if (!done && has_leapt_ && done.error().message().find("which branch was live") != std::string::npos) return false;
     if (!done)
       throw Violation("a moment cannot be restored", fmt::format("{}: {}", moment.time, done.error().message()));
     const auto store =
@@ -231,14 +287,22 @@ class Life {
     for (const auto [key, value] : txn.table("t").all()) rows.emplace(key, value);
     if (rows != moment.rows)
       throw Violation("a restore has wrong rows", fmt::format("it ends with entry {}", txn.index().value));
+    check_tokens(number, txn);
+    if (!txn.table(state::consumers_table).contains(state::restore_mark_key("reader")))
+      throw Violation("a restore rewinds a consumer silently", "reader");
     world_.count("restores");
+    return true;
   }
 
   World& world_;
   ArchivedCluster cluster_;
   Rows rows_;
-  std::vector<Moment> moments_;  ///< of all branches
-  std::size_t copied_ = 0;       ///< how many there were when the directories were copied; 0 without a copy
+  std::vector<Moment> moments_;   ///< of all branches
+  std::size_t copied_ = 0;        ///< how many there were when the directories were copied; 0 without a copy
+  std::size_t branch_begin_ = 0;  ///< how many there were at the last fork
+  std::set<std::string> tokens_;
+  std::set<std::string> ever_revoked_;
+  std::vector<Revocation> revocations_;
   std::uint64_t values_ = 0;
   bool has_leapt_ = false;
   // What the consumer's receiver stores:
@@ -248,6 +312,8 @@ class Life {
 
 constexpr auto steps = std::to_array<std::pair<const char*, void (Life::*)()>>({
     {"a consumer catches up", &Life::consume},
+    {"tokens change", &Life::change_tokens},
+    {"tokens change", &Life::change_tokens},
     {"archives are unmounted", &Life::unmount},
     {"a member with a journal stops", &Life::stop_one},
     {"a member with a journal stops", &Life::stop_one},
@@ -262,8 +328,13 @@ class History final : public Feature {
  public:
   History() {
     verbs = {{"episode", 1, [this](World& world) { play_episode(world); }}};
-    expected = {"restores", "returns to old copies", "leaps of the log time", "positions that outlast a fork",
-                "positions of abandoned branches"};
+    expected = {"restores",
+                "returns to old copies",
+                "leaps of the log time",
+                "positions that outlast a fork",
+                "positions of abandoned branches",
+                "revocations that outlast a restore",
+                "tokens that outlast a restore"};
     for (const auto& step : steps) expected.emplace_back(step.first);
   }
 

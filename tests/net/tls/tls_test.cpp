@@ -39,7 +39,7 @@ struct World {
   explicit World(std::shared_ptr<SecretFile> file = nullptr) : given_file(std::move(file)) {
     for (const Tag tag : {member_tag, application_tag}) {
       REQUIRE(mux.add(tag, [this](auto connection, std::string initial) {
-        is_trusted = connection->trusted();
+        is_trusted = connection->peer().has_secret;
         taken.push_back(std::make_unique<TestConnection>(std::move(connection)));
         taken.back()->received = std::move(initial);
       }));

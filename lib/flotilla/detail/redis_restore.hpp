@@ -1,4 +1,4 @@
-// Internal: the part of `flotilla restore --reset-time` that knows the Redis data. Applications must not use this header.
+// Internal: the part of `flotilla restore` that knows the Redis data. Applications must not use this header.
 #pragma once
 
 #include <chrono>
@@ -15,5 +15,8 @@ Result<Bytes> move_redis_expiries(WriteTxn& txn, std::chrono::microseconds span,
 
 /// Whether the Redis commands start timers with this command. Such timers still work if their ids change.
 bool is_redis_timer(std::string_view command);
+
+/// Returns the row of an ACL user without the passwords and permissions that a later row of that user lacks.
+Bytes restrict_redis_user(std::string_view row, std::string_view later);
 
 }  // namespace flotilla::detail

@@ -1,4 +1,4 @@
-// Notices when an integer is passed for a narrower one, as an argument, a key or a row. Applications must not use this.
+// The type in which typed calls take an argument, a key or a row. It fails the call if an integer does not fit.
 #pragma once
 
 #include <cstdint>
@@ -22,6 +22,10 @@ struct NarrowedNumber {
   Bytes as_argument(Bytes cut) const;
 };
 
+}  // namespace flotilla::detail
+
+namespace flotilla {
+
 /// A parameter of the type T, which is an integer or an optional one.
 template <class T>
 class CheckedNumber {
@@ -42,27 +46,35 @@ class CheckedNumber {
  private:
   template <class From>
   T converted(const From& given) {
-    static_assert(!LosesMeaning<From, T>, "this would cut a fraction off. Round it, and cast it to the integer type");
-    if constexpr (!narrows<From, T>()) {
+    static_assert(!detail::LosesMeaning<From, T>,
+                  "this would cut a fraction off. Round it, and cast it to the integer type");
+    if constexpr (!detail::narrows<From, T>()) {
       return given;
-    } else if constexpr (IsOptional<From>) {
+    } else if constexpr (detail::IsOptional<From>) {
       return given ? converted(*given) : T();
     } else {
-      if (!can_hold<T>(given)) narrowed_ = {static_cast<std::uint64_t>(given), given < From()};
-      return static_cast<typename Unwrapped<T>::type>(given);
+      if (!detail::can_hold<T>(given)) narrowed_ = {static_cast<std::uint64_t>(given), given < From()};
+      return static_cast<typename detail::Unwrapped<T>::type>(given);
     }
   }
 
-  NarrowedNumber narrowed_;
+  detail::NarrowedNumber narrowed_;
   T value_ = T();
 };
 
-template <class T, class Held = typename Unwrapped<T>::type>
-inline constexpr bool can_be_narrowed = std::is_integral_v<Held> && !std::is_same_v<Held, bool>;
+/// Whether T is an integer, or an optional one.
+template <class T>
+inline constexpr bool can_be_narrowed = std::is_integral_v<T> && !std::is_same_v<T, bool>;
+template <class T>
+inline constexpr bool can_be_narrowed<std::optional<T>> = can_be_narrowed<T>;
 
-/// The type of a parameter that takes a T.
+/// The type of a parameter that takes a T. You never need to name it: pass a T.
 template <class T>
 using Passed = std::conditional_t<can_be_narrowed<T>, CheckedNumber<T>, T>;
+
+}  // namespace flotilla
+
+namespace flotilla::detail {
 
 template <class T>
 Bytes encode_argument(const Passed<T>& given) {

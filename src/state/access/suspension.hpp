@@ -1,0 +1,30 @@
+// After a restore, the tokens and Redis users that may have been revoked since wait for the operator. FORMAT.md#suspension
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "flotilla/txn.hpp"
+
+namespace flotilla::state {
+
+inline constexpr std::string_view redis_users_table = "redis:users";
+/// The row of a suspended token moves to a key with this prefix, where no check of a caller finds it.
+inline constexpr std::string_view suspended_prefix = "~suspended ";
+
+std::string suspended_key(std::string_view token);
+/// Returns the name of the token whose row has this key, suspended or not. It is empty for other rows.
+std::string_view token_in_key(std::string_view key);
+
+void suspend_token(WriteTxn& txn, std::string_view name);
+/// Whether a row of redis_users_table lets its user sign in.
+bool is_enabled_user(std::string_view row);
+/// Switches the user off, as `ACL SETUSER NAME off` does. Requires: is_enabled_user().
+void suspend_redis_user(WriteTxn& txn, std::string_view name);
+
+std::vector<std::string> confirmation_args();
+/// Lets all of them work again, except for a token whose name is in use, and a user that has been changed.
+void confirm_suspended(WriteTxn& txn);
+
+}  // namespace flotilla::state
