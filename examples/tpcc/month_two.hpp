@@ -41,10 +41,9 @@ struct Schema : Tables {
   static constexpr auto by_name =
       model::index("by_name", &CustomerKey::w, &CustomerKey::d, &Customer::last, &Customer::first);
   static constexpr auto by_balance = model::index("by_balance", &Customer::balance);
-  static constexpr auto with_tier =
-      model::layout<CustomerV1, Customer>("with_tier", [](Customer& row) { row.tier = row.discount / 1000; });
-  static constexpr auto customers = model::table<CustomerKey, Customer>("customer", of_district, by_name, by_balance,
-                                                                        model::renamed<"data", "notes">, with_tier);
+  static constexpr auto customers = model::table<CustomerKey, Customer>(
+      "customer", of_district, by_name, by_balance, model::renamed<"data", "notes">,
+      model::layout<CustomerV1, Customer>("with_tier", [](Customer& row) { row.tier = row.discount / 1000; }));
 };
 
 }  // namespace tpcc::month_two

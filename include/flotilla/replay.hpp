@@ -88,6 +88,7 @@ struct Replayed {
   /// If there is no such entry: how many entries were left out because this member does not know whether they were
   /// committed. Another member may have reported them as successful.
   std::uint64_t uncertain_entries = 0;
+  std::uint64_t digest = 0;  ///< of all writes up to `index`
 };
 
 /// Makes a new cluster of one member in `new_dir`, with the data as it was after an earlier entry. Open it with

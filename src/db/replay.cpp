@@ -25,7 +25,7 @@ Result<Replayed> make_database(repair::History& history, const std::filesystem::
   auto store = history.replay(directory, commands, true);
   if (!store) return fail(store.error());
   const state::Applied& applied = (*store)->applied();
-  Replayed replayed{applied.index, log_time(applied.time), std::nullopt};
+  Replayed replayed{.index = applied.index, .time = log_time(applied.time), .next_time = {}, .digest = applied.digest};
   if (applied.index < history.committed()) {
     const auto next = history.entry(applied.index.next());
     if (!next) return fail(next.error());

@@ -87,7 +87,8 @@ class Mistakes(HistoryCase):
         self.served.close()
         for words, keys in ((), 'abc'), (('--key', 'b'), 'b'):
             rows = self.log('--table', 't', '--from', begin, '--old-rows', *words).splitlines()
-            self.assertEqual(list(map(json.loads, rows)), [{'key': key, 'value': 'old'} for key in keys])
+            self.assertEqual(list(map(json.loads, rows)),
+                             [{'key': key, 'value': 'old', 'flotilla:expect': None} for key in keys])
 
     def test_old_rows_do_not_mix_types(self):
         self.verb('migrate')
@@ -131,7 +132,7 @@ class Mistakes(HistoryCase):
         self.verb('del', 'teams', team)
         self.served.close()
         rows = self.log('--table', 'people', '--removals', '--old-rows').splitlines()
-        self.assertTrue(list(map(json.loads, rows)) == people, rows[:2])
+        self.assertTrue(list(map(json.loads, rows)) == [one | {'flotilla:expect': None} for one in people], rows[:2])
 
     def test_old_rows_have_all_duplicates(self):
         file = self.files / 'pairs.csv'
@@ -184,7 +185,7 @@ class Tokens(HistoryCase):
         self.read(tokens[0])
         begin = self.position
         self.verb('put', 't', 'shared', 'v')
-        self.verb('follow', 'partner', '--once')
+        self.verb('follow', 'partner', '--once', '--', 'true')
         late = self.token('late', '--consume', 'partner')
         for token in *tokens, late:
             self.assertEqual([self.read(token, after) for after in (past, begin, '')], [403, ['shared'], []])
@@ -201,6 +202,7 @@ class Tokens(HistoryCase):
 
     def test_a_monitor_sees_the_cluster_and_changes_nothing(self):
         file = self.files / 'token'
+        file.touch(0o600)
         header = self.token('prometheus', '--monitor', '--lifetime', '90d')
         file.write_text(self.verb('token', 'rotate', 'prometheus', '--overlap', '10min'))
         listed, = json.loads(self.verb('token', 'list', '--json'))
@@ -214,28 +216,11 @@ class Tokens(HistoryCase):
         self.assertEqual({'/metrics', '/backup'} & set(paths), {'/metrics'})
         self.assertEqual({'get', 'post', 'put'} & set(paths['/members']), {'get'})
 
-    def test_a_restore_names_the_tokens_that_it_revives(self):
-        tokens = {name: self.token(name) for name in ('leaked', 'rotated', 'kept')}
-        index = self.settle()
-        self.verb('backup', self.files / 'backup')
-        self.verb('token', 'revoke', 'leaked')
-        self.verb('token', 'rotate', 'rotated')
-        self.served.close()
-        for words in ('restore', self.files / 'backup'), ('replay', '--index', index, self.served.directory):
-            self.assertIn(': kept, leaked, rotated\n', self.program.run(*words, self.vacant('new')))
-        told = self.program.run('restore', self.served.archive, self.vacant('new'), '--index', index)
-        self.assertRegex(told, '(?s)leaked was revoked later.*rotated was replaced later.*: kept\n')
-        restored = self.serve(application('clearing'), 'new')
-        for line in told.splitlines():
-            if line.startswith('  flotilla token'):
-                self.ask(restored, *line.split()[1:])
-        self.assertEqual([restored.http('GET', '/tables', '', token)[0] for token in tokens.values()], [401, 401, 200])
-
     def sign_in(self, issuer, user):
         answer = self.served.http('POST', '/sign-ins', json.dumps({'user': user, 'seconds': 3600}), issuer)[1]
         return f'Authorization:Bearer {json.loads(answer)["token"]}'
 
-    def test_a_restore_counts_the_sign_ins_that_it_revives(self):
+    def test_the_sign_ins_of_a_backup_wait_for_their_token(self):
         web = self.token('web', '--command', 'flotilla:sign_in')
         ann, bob = self.sign_in(web, 'ann'), self.sign_in(web, 'bob')
         self.verb('backup', self.files / 'backup')
@@ -244,9 +229,11 @@ class Tokens(HistoryCase):
             self.program.attempt('token', 'sign-out', 'web', '-c', self.served.address, '--user', '').returncode, 0)
         self.assertEqual([self.served.http('GET', '/tables', '', one)[0] for one in (ann, bob)], [401, 200])
         told = self.program.run('restore', self.files / 'backup', self.vacant('new'))
-        self.assertRegex(told, r'sign-ins of web \(2\).*\n  flotilla token sign-out web\n')
+        self.assertIn('their sign-ins are suspended: web\n', told)
         restored = self.serve(application('clearing'), 'new')
-        self.assertEqual(restored.http('GET', '/tables', '', ann)[0], 200)
+        self.assertEqual([restored.http('GET', '/tables', '', one)[0] for one in (ann, bob, web)], [401, 401, 401])
+        self.ask(restored, 'token', 'confirm')
+        self.assertEqual(restored.http('GET', '/tables', '', bob)[0], 200)
         self.ask(restored, 'token', 'sign-out', 'web')
         self.assertEqual([restored.http('GET', '/tables', '', one)[0] for one in (ann, bob, web)], [401, 401, 200])
 

@@ -44,7 +44,7 @@ class ConsumerCase(ArchiveCase):
         return ' '.join(done.stderr.split())
 
     def follow(self, name='reader', *words):
-        return [json.loads(line) for line in self.verb('follow', name, '--once', *words).splitlines()]
+        return [json.loads(line) for line in self.verb('follow', name, '--once', *words, '--', 'cat').splitlines()]
 
     def wait_for_status(self, pattern):
         wait_until(f'the status is like {pattern}', lambda: re.search(
@@ -289,7 +289,12 @@ class Away(ConsumerCase):
         cluster = self.served.status()['cluster_id']
         self.served.close()
         self.restore(self.served.archive, '--cluster-id', cluster, '--index', index, name='data')
+        self.start_restored()
+
+    def start_restored(self):
         self.start()
+        self.http(409, 'GET', '/consumers/reader/events')
+        self.verb('consumer', 'reset', 'reader')
 
     def test_restores_keep_unread_events_and_drop_the_abandoned_future(self):
         self.write(self.served, 'read')
@@ -318,7 +323,7 @@ class Away(ConsumerCase):
         self.served.close()
         first, = {folder.name for folder in self.served.archive.iterdir()} - {second}
         self.restore(self.served.archive, '--cluster-id', first, name='data')
-        self.start()
+        self.start_restored()
         self.assertEqual(self.follow(), events)
 
     def test_a_member_with_consumers_ends_its_journal_only_on_purpose(self):
@@ -344,7 +349,7 @@ class Away(ConsumerCase):
         self.served.close()
         self.restore(self.served.archive, name='data')
         elsewhere = old.rename(self.files / 'elsewhere')
-        self.start()
+        self.start_restored()
         self.write(self.served, 'b')
         self.http(410, 'GET', '/consumers/reader/events')
         self.assertIn('Nothing was skipped', self.refused(1, 'follow', 'reader'))

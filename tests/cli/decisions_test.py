@@ -75,8 +75,8 @@ class Crashes(FatalCase):
         with Supervisor([crashing]) as supervisor:
             self.call_beside(survivor, 'crash', 'fatal')
             wait_until('it has crashed twice', lambda: len(supervisor.statuses) == 2)
-        wait_until('it abstains', lambda: crashing.serves() and 'the command crash' in crashing.status()['not_ready'])
-        self.assertTrue(crashing.status()['abstains'])
+        wait_until('it abstains', lambda: crashing.serves() and crashing.status()['abstains'])
+        self.assertIn('settled an entry', crashing.status()['not_ready'])
         self.assertEqual(answer(crashing, 'GET', '/readyz'), 503)
         absent.start(repaired)
         absent.wait()

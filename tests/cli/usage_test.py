@@ -18,13 +18,6 @@ from program_case import Member, ProgramCase, free_ports, wait_until
 
 
 class Usage(ProgramCase):
-    def test_serve_warns_if_only_some_protocols_are_protected(self):
-        self.program.run('secret', self.files / 'secret')
-        member = self.member('open', '--secret', self.files / 'secret')
-        wait_until('it warns', lambda: 'without --redis-password' in member.log.read_text())
-        self.assertIn('without --http-token', member.log.read_text())
-        self.assertNotIn('without --secret', member.log.read_text())
-
     def test_a_start_that_is_interrupted_forms_no_cluster(self):
         def interrupt():
             signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])

@@ -183,10 +183,11 @@ TEST_CASE("a cluster with a secret answers only those who have it") {
   CHECK(flotilla_program("status --wait -c " + address + " --secret " + secret).status == 0);
   CHECK(run("FLOTILLA_SECRET=" + secret + " " + flotilla_path() + " put t k v -c " + address).status == 0);
   CHECK(flotilla_program("status -c " + address).status == 2);
-  const std::string fetch =
-      "import urllib.request as u; print(u.urlopen(\"http://" + address + "/tables/t/k\").read())";
-  CHECK(run("python3 -c '" + fetch + "'").output == "b'v'\n");
-  CHECK(run("curl -s -H 'Host: db.test' http://" + address + "/tables/t/k").output == "v");
+  const std::string fetch = "curl -s -H 'Host: db.test' http://" + address + "/tables/t/k";
+  CHECK(run(fetch).output.find("every client needs a credential") != std::string::npos);
+  const std::string token =
+      "$(" + flotilla_path() + " token create reader --read t -c " + address + " --secret " + secret + ")";
+  CHECK(run(fetch + " -H \"Authorization: Bearer " + token + "\"").output == "v");
   CHECK(member.end(SIGINT) == 0);
 }
 

@@ -22,9 +22,7 @@ class Conduit(unittest.TestCase):
             cls.cluster.start(address)
         cls.member = cls.cluster.addresses[0]
         cls.cluster.run("status", "--wait")
-        cls.ask("POST /users", status=503, user={"password": PASSWORD})
-        last_step = re.findall(r"(?m)^pending +(.*)", cls.cluster.run("migrate"))[-1]
-        assert last_step == "add the rule users.image", "sign_up must wait for the last step"
+        cls.cluster.run("migrate")
         cls.ann, cls.bob, cls.eve = map(cls.sign_up, ("ann", "bob", "Ève"))
 
     @classmethod

@@ -258,6 +258,9 @@ class Nats(ExportCase):
         self.addresses = [self.members[0].address]
         self.command('put', 't', 'later', '')
         self.start_exporter()
+        self.fails_with('the database was restored')
+        self.members[0].run('consumer', 'reset', 'feed')
+        self.start_exporter()
         self.fails_with('(?s)cluster.*Rebuild it')
         self.stream('DELETE')
         self.export('--anew', 'feed', f'nats://127.0.0.1:{self.port}', 'shop', *self.addresses)

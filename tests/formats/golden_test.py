@@ -87,6 +87,19 @@ def same_news(old, new):
     return same(0, 24)(old, new) and same(32, 45)(old, new) and same(53)(old, new)
 
 
+def release(member):
+    """Does what a restore asks of its operator."""
+    member.wait()
+    member.run('token', 'confirm')
+    for consumer in json.loads(member.run('consumer', 'list', '--json')):
+        member.run('consumer', 'reset', consumer['name'])
+
+
+def released_tables(member):
+    """The suspension of a Redis user leaves an empty table of tokens."""
+    return {name: rows for name, rows in contents.of_member(member)['tables'].items() if rows or name != 'flotilla:tokens'}
+
+
 class Golden:
     """The tests for the set in self.archive."""
 
@@ -129,8 +142,22 @@ class Golden:
 
     def check_replay(self, name, *options):
         new = self.files / f'{name}.replayed'
-        self.program.run('replay', self.files / name, new, '--index', self.expected[name]['index'], *options)
-        self.check_contents(contents.of_file(new / 'state/data.mdb'), name, 'index', 'tables', 'timers', 'digest')
+        told = self.program.run('replay', self.files / name, new, '--index', self.expected[name]['index'], *options)
+        self.check_restored(new, name, told)
+
+    def check_restored(self, directory, name, told):
+        """A restore marks the consumers, and may suspend users, in an entry of its own. The operator undoes both."""
+        self.assertRegex(told, rf"(?s)entry {self.expected[name]['index']}\b.*digest.* {self.expected[name]['digest']}")
+        found = contents.of_file(directory / 'state/data.mdb')
+        self.check_contents(found, name, 'timers')
+        if found['index'] == self.expected[name]['index']:
+            return self.check_contents(found, name, 'tables', 'digest')
+        with self.member(directory.name, '--journal', directory.with_suffix('.archive')) as member:
+            release(member)
+            amended = {'flotilla:tokens', 'flotilla:consumers', 'redis:users'}  # timers may change the others now
+            tables = {table: rows for table, rows in found['tables'].items() if table not in amended}
+            tables |= {table: rows for table, rows in released_tables(member).items() if table in amended}
+            return self.check_contents({'tables': tables}, name, 'tables')
 
     def test_the_whole_log_gives_the_same_data_and_digest(self):
         (self.files / 'closed/state').unlink()
@@ -147,15 +174,15 @@ class Golden:
         self.program.run('verify', self.files / 'backup')
         self.program.run('restore', self.files / 'backup', self.files / 'restored')
         with self.member('restored') as member:
-            member.wait()
-            self.check_contents(contents.of_member(member), 'closed', 'tables', 'redis')
+            release(member)
+            self.check_contents(contents.of_member(member) | {'tables': released_tables(member)}, 'closed', 'tables', 'redis')
 
     def test_an_archive_gives_the_same_data_digest_and_events(self):
         if 'events' not in self.expected:
             self.skipTest('this version had no journal')
         self.program.run('verify', self.files / 'archive')
-        self.program.run('restore', self.files / 'archive', self.files / 'restored', '--index', self.expected['closed']['index'])
-        self.check_contents(contents.of_file(self.files / 'restored/state/data.mdb'), 'closed', 'index', 'tables', 'timers', 'digest')
+        told = self.program.run('restore', self.files / 'archive', self.files / 'restored', '--index', self.expected['closed']['index'])
+        self.check_restored(self.files / 'restored', 'closed', told)
         with self.member('closed', '--journal', self.files / 'archive') as member:
             member.wait()
             wait_until('the journal goes on', lambda: member.status()['journal']['last_index'] > self.expected['closed']['index'])

@@ -87,7 +87,12 @@ class Member:
 
     def wait(self):
         """Waits until the member has all that the cluster has committed."""
-        wait_until(f'{self.address} is ready', lambda: self.serves() and self.http('GET', '/tables')[0] == 200)
+        wait_until(f'{self.address} is ready', lambda: self.serves() and self.is_current())
+
+    def is_current(self):
+        """With a secret, only the probes need no credential."""
+        status = self.http('GET', '/tables')[0]
+        return (self.http('GET', '/readyz')[0] if status == 401 else status) == 200
 
     def close(self):
         self.process.send_signal(signal.SIGTERM)

@@ -85,6 +85,9 @@ def check_golden(program, directory):
         program.run(verb, directory / source, directory / verb)
         with Member(program, directory / verb) as member:
             member.wait()
+            member.run('token', 'confirm')
+            for consumer in json.loads(member.run('consumer', 'list', '--json')):
+                member.run('consumer', 'reset', consumer['name'])
             require(stored(member) == expected['stored'], f'the rows differ after a {verb}')
             check_all([member], expected['tokens'], 204, 'PUT')
 

@@ -245,6 +245,8 @@ TEST_CASE("a short run ends restorable, and a look at the restored data costs it
                                  options.data_dir));
   DB::open(test_options(options.data_dir), mailing_commands()).value().command("order", {"2"}).get().value();
   db = DB::open(options, mailing_commands()).value();
+  CHECK(drain(mailer).error() == Errc::wrong_cluster);
+  REQUIRE(mailer.reset());
   CHECK(drain(mailer).value() == Texts{"1", "2"});
 }
 
@@ -265,6 +267,7 @@ TEST_CASE("a replay keeps the events that the archive lacks") {
   REQUIRE(replay({.member_dir = directory / "killed", .new_dir = options.data_dir, .map_size = options.map_size},
                  mailing_commands()));
   db = DB::open(options, mailing_commands()).value();
+  REQUIRE(mailer.reset());
   CHECK(drain(mailer).value() == Texts{"spooled", "logged"});
 }
 

@@ -61,7 +61,7 @@ class Cluster {
     add_member(agreed, true);
     REQUIRE(tested().db().migrate());
     for (const auto& member : members_) REQUIRE(member->db().command("put", {"stamps", "k", "old"}).get());
-    REQUIRE(redis::serve(tested().db(), redis_commands_, {}));
+    REQUIRE(redis::serve(tested().db(), redis_commands_, {.password = "root"}));
   }
   HttpServer& tested() { return *members_.front(); }
 
@@ -94,6 +94,12 @@ class Cluster {
   web::Routes routes_;
   std::vector<std::unique_ptr<HttpServer>> members_;
 };
+
+RedisClient signed_in(const Address& address) {
+  RedisClient client(address);
+  client.ask({"AUTH", "root"});
+  return client;
+}
 
 /// All that a subscription or a live query has delivered. Thread: any.
 class Heard {
@@ -166,14 +172,14 @@ Reads reads_of(HttpServer& server, Client& client) {
       {"http route", http("/api/stamp")},
       {"http backup", http("/backup")},
       {"other: http tables", http("/tables")},
-      {"redis read", [&server] { return RedisClient(server.address()).ask({"stamp_of"}); }},
+      {"redis read", [&server] { return signed_in(server.address()).ask({"stamp_of"}); }},
       {"other: redis long read",
        [&server] {
-         return RedisClient(server.address()).ask({"LRANGE", "l", "0", "-1"});
+         return signed_in(server.address()).ask({"LRANGE", "l", "0", "-1"});
        }},
       {"other: redis blocked read",
        [&server] {
-         return RedisClient(server.address()).ask({"XREAD", "BLOCK", "0", "STREAMS", "s", "0"});
+         return signed_in(server.address()).ask({"XREAD", "BLOCK", "0", "STREAMS", "s", "0"});
        }},
   };
 }
@@ -231,7 +237,7 @@ class Followers {
 
 void fill_redis(const Address& address) {
   constexpr int count = 40'000;  // too many for a short read
-  RedisClient client(address);
+  RedisClient client = signed_in(address);
   std::string push = "*" + std::to_string(count + 2) + "\r\n$5\r\nRPUSH\r\n$1\r\nl\r\n";
   for (int i = 0; i < count; ++i) push += "$1\r\nx\r\n";
   client.send(push);

@@ -290,6 +290,7 @@ TEST_CASE("verify() and the background check find each broken rule, and a migrat
       CHECK_SAYS(db.migrate(0), problem);
       CHECK(!db.call(0, put, 1, edit));
       book_77.reset();
+      db.run_for(1min);  // the total was built again with the edit, which the next check finds
     }
     REQUIRE_OK(db.migrate(0));
     CHECK(table(db.txn()).total(worth, 1).sum == (book_77 ? 54 : 50));

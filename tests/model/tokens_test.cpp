@@ -389,14 +389,17 @@ TEST_CASE("a token replaces the secret, with TLS if the client has the authority
   options.token = model::create_token(cluster[0], "alice", {.queries = {"*"}}).value();
   CHECK(Client::open(options).value().query(who_asks).value() == "alice");
   options.authority_file = files.authority;
-  CHECK(Client::open(options).value().query(who_asks).value() == "alice");
+  const auto require_refusal = [&](std::string_view why) {
+    Client suspicious = Client::open(options).value();
+    test::eventually([&] {
+      const auto answer = suspicious.query(who_asks(), {.timeout = 200ms});
+      REQUIRE_FALSE(answer);
+      return answer.error().message().find(why) != std::string::npos;
+    });
+  };
+  require_refusal("not valid for 127.0.0.1");
   options.server_names = {"db.example", "127.0.0.1"};
-  Client suspicious = Client::open(options).value();
-  test::eventually([&] {
-    const auto answer = suspicious.query(who_asks(), {.timeout = 200ms});
-    REQUIRE_FALSE(answer);
-    return answer.error().message().find("not valid for db.example or 127.0.0.1") != std::string::npos;
-  });
+  require_refusal("not valid for db.example or 127.0.0.1");
   options.server_names = {"member"};
   CHECK(Client::open(options).value().query(who_asks).value() == "alice");
   options.authority_file.clear();

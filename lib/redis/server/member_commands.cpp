@@ -147,10 +147,10 @@ void handlers::role(Session& session, const Words&, Writer& out) {
 void handlers::save(Session& session, const Words& words, Writer& out) {
   if (is(words[0], "LASTSAVE")) {
     out.integer(local_time() / 1000);  // everything that was acknowledged is on disk
-  } else if (is(words[0], "BGREWRITEAOF")) {
+  } else if (is(words[0], "BGREWRITEAOF") || is(words[0], "RAFTSNAPSHOT")) {
     // All writes are durable already. This only shortens the next start, so nobody has to wait for it.
     (void)session.server->db.checkpoint();
-    out.status("Background append only file rewriting started");
+    out.status(is(words[0], "RAFTSNAPSHOT") ? "OK" : "Background append only file rewriting started");
   } else {
     refuse(
         "ERR this server writes no RDB file, and every write is durable already. For a backup, run `flotilla backup`");

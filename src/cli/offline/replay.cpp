@@ -81,15 +81,17 @@ int run_replay(const ReplayWords& words, const Commands& commands) {
           "If the old cluster had other members, one may have newer data. Before you empty their directories,\n"
           "compare the last entries that `flotilla recover` shows for all of them, and answer no.\n");
   }
-  print(stdout, fmt::format("{} holds a new cluster of one member, with the data of {} (entry {}).\n"
-                            "{}\n"
-                            "If it replaces the old cluster, stop all old members now. Start this member first.\n{}",
-                            options.new_dir.string(), exact_time_text(replayed->time), replayed->index.value,
-                            replayed->next_time       ? fmt::format("The next entry, which was left out, is of {}.",
-                                                                    exact_time_text(*replayed->next_time))
-                            : words.include_uncertain ? "The log has no later entry."
-                                                      : "The log has no later entry that is known to be committed.",
-                            others_join));
+  print(stdout,
+        fmt::format("{} holds a new cluster of one member, with the data of {} (entry {}).\n"
+                    "Its digest there was {:016x}.\n"
+                    "{}\n"
+                    "If it replaces the old cluster, stop all old members now. Start this member first.\n{}",
+                    options.new_dir.string(), exact_time_text(replayed->time), replayed->index.value, replayed->digest,
+                    replayed->next_time       ? fmt::format("The next entry, which was left out, is of {}.",
+                                                            exact_time_text(*replayed->next_time))
+                    : words.include_uncertain ? "The log has no later entry."
+                                              : "The log has no later entry that is known to be committed.",
+                    others_join));
   print_next_steps(words.new_directory);
   return Exit::done;
 }

@@ -53,6 +53,7 @@ std::map<std::string, Example> examples(const std::string& own) {
       {"list_consumers", {"/consumers"}},
       {"create_consumer", {"/consumers/c", "", 400}},
       {"remove_consumer", {"/consumers/c", "", 501}},
+      {"reset_consumer", {"/consumers/c/reset", "", 404}},
       {"read_events", {"/consumers/c/events", "", 404}},
       {"acknowledge_events", {"/consumers/c/acknowledge?position=1", "", 404}},
       {"issue_sign_in", {"/sign-ins", R"({"user":"ann","seconds":60,"issuer":"web"})"}},

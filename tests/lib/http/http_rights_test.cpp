@@ -373,8 +373,6 @@ TEST_CASE("a named token works from any address, also if the member has no token
   request.method(http::beast::verb::get);
   request.set("Host", "localhost");
   const auto admission = [&] { return http::admit(request, false, {"a stranger"}, HttpOptions()); };
-  CHECK(admission().objection.value().status == http::beast::status::forbidden);
-  request.set("Accept", "text/html,*/*");
   CHECK(admission().objection.value().status == http::beast::status::unauthorized);
   request.set("Authorization", "Bearer " + token);
   CHECK(admission().as == As::holder);

@@ -154,7 +154,7 @@ TEST_CASE("routes: each kind of access admits only its clients") {
   CHECK(statuses(bearer(model::create_token(site.db(), "ops", {.administer = true}).value())) ==
         "200 403 403 200 200 ");
   CHECK(statuses(bearer("root")) == "200 403 403 200 200 ");
-  CHECK(site.brief("GET", "/api/0", bearer(alice)) == "200 /");
+  CHECK(site.brief("GET", "/api/0", bearer(alice)) == "200 (visitor)/");
   CHECK(site.brief("GET", "/api/1", "Authorization: Token " + alice + "\r\n") == "200 web:alice/alice");
   CHECK(header_of(site.ask("GET", "/api/2"), "WWW-Authenticate") == "Bearer");
   expect(site.brief("GET", "/status", bearer("root")), "200");
@@ -196,8 +196,8 @@ TEST_CASE("routes: calls have the rights of the client, and a public route opens
   shop::Connection proxy(site, "POST", "/api/who", alice);
   proxy.until("\r\n\r\n\"web:alice\"");
   proxy.ask("POST", "/api/who");
-  CHECK(header_of(proxy.until("\""), "Content-Length") == "2");
-  proxy.until("\"");
+  CHECK(header_of(proxy.until("\""), "Content-Length") == "11");
+  proxy.until("(visitor)\"");
   proxy.ask("POST", "/commands/whoami");
   CHECK(status_of(proxy.head()) == 401);
 

@@ -79,7 +79,7 @@ TEST_CASE("an ETag that a client does not know does not make its write unconditi
   CHECK(status_of(server.ask("POST", "/batch", R"([{"op":"no_match","table":"t","key":"k","etag":"x"},)" + put)) ==
         400);
   CHECK(has(server.ask("POST", "/batch", R"([{"op":"absent",)" + put.substr(1)), "same field twice"));
-  CHECK(has(server.ask("PUT", "/members", R"([{"id":"1","id":"2"}])"), "same field twice"));
+  CHECK(has(server.ask("PUT", "/members", R"([{"id":"1","id":"2"}])", "If-Match: \"1\"\r\n"), "same field twice"));
   CHECK(status_of(server.ask("POST", "/batch", "[" + put, "If-Match: \"x\"\r\n")) == 400);
   CHECK(status_of(server.ask("POST", "/commands/put", R"(["t","k","2"])", "If-None-Match: *\r\n")) == 400);
   CHECK(server.db().get("t", "k").value() == "1");

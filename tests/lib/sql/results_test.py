@@ -67,8 +67,7 @@ class Results(LedgerCase):
         self.assertEqual(self.verb('sql', '--format', 'csv', statement, 1), right)
         self.assertEqual(self.verb('export', '--format', 'csv', '--sql', statement, '--parameter', 1), right)
         self.assertEqual(self.verb('sql', '--format', 'csv', statement, 2), f'\ufeff{header}\r\n')
-        self.assertEqual(self.verb('sql', '--csv', statement, 1),
-                         f'{header}\n=1+1,-12.5,1e-05,2026-01-31,,0{2**63},[]\n')
+        self.assertEqual(self.verb('sql', '--csv', statement, 1), right)
         self.assertEqual(json.loads(self.verb('sql', '--format', 'jsonl', statement, 1)),
                          {'note': '=1+1', 'price': '-12.50', 'small': '0.00001', 'day': '2026-01-31', 'refund': None,
                           'hash': 2**63, 'parts': []})
@@ -116,7 +115,7 @@ class Results(LedgerCase):
         self.fill([{'price': '123456789012.30', 'rate': '1.0001'}], ['lines'])
         statement = 'SELECT sum(price * rate) s FROM lines'
         self.assertEqual(self.verb('sql', '--format', 'jsonl', statement), '{"s":"123469134691.201230"}\n')
-        self.assertEqual(self.verb('sql', '--csv', statement), f's\n{123469134691.201230}\n')
+        self.assertEqual(self.verb('sql', '--csv', statement), '\ufeffs\r\n123469134691.201230\r\n')
         self.verb('export', '--sql', statement, self.files / 'sum.sqlite')
         with contextlib.closing(sqlite3.connect(self.files / 'sum.sqlite')) as file:
             self.assertEqual(file.execute('SELECT s FROM result').fetchall(), [('123469134691.201230',)])

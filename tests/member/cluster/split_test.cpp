@@ -157,7 +157,8 @@ TEST_CASE("members that find each other in different clusters refuse commands un
   Machine& chosen = *site.all[0];
   for (const auto& machine : site.all) {
     CHECK(site.put(*machine, "lock").error() == Errc::wrong_cluster);
-    CHECK(machine->status().not_ready == machine->status().second_cluster.value().message());
+    CHECK(machine->status().second_cluster);
+    CHECK(machine->status().not_ready == "this member has found a second cluster");
   }
   SUBCASE("neither silence nor a restart decides") {
     site.cut_off(chosen);

@@ -352,7 +352,8 @@ TEST_CASE("a start on a full disk names the database that a member with wrong da
   ballast.fill();
   const auto refused = DB::open(options, test_commands());
   REQUIRE_FALSE(refused);
-  CHECK(refused.error().message().find("state.9 is not in use") != std::string::npos);
+  CHECK_MESSAGE(refused.error().message().find("state.9.kept is not in use") != std::string::npos,
+                refused.error().message());
 }
 
 TEST_CASE("the status shows a failed checkpoint until the member has made up for it") {

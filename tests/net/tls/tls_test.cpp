@@ -38,11 +38,14 @@ const std::string other_secret = net::new_secret();
 struct World {
   explicit World(std::shared_ptr<SecretFile> file = nullptr) : given_file(std::move(file)) {
     for (const Tag tag : {member_tag, application_tag}) {
-      REQUIRE(mux.add(tag, [this](auto connection, std::string initial) {
-        is_trusted = connection->peer().has_secret;
-        taken.push_back(std::make_unique<TestConnection>(std::move(connection)));
-        taken.back()->received = std::move(initial);
-      }));
+      REQUIRE(mux.add(
+          tag,
+          [this](auto connection, std::string initial) {
+            is_trusted = connection->peer().has_secret;
+            taken.push_back(std::make_unique<TestConnection>(std::move(connection)));
+            taken.back()->received = std::move(initial);
+          },
+          tag == application_tag ? Admit::anyone : Admit::trusted));
     }
     REQUIRE(mux.listen("server:7000"));
   }
@@ -144,10 +147,12 @@ TEST_CASE("members use a fast key exchange, whatever the system prefers, because
 TEST_CASE("what a service sends during a late handshake arrives after it") {
   World world;
   net::Connection* served = nullptr;
-  REQUIRE(world.mux.add_default([&](auto connection, std::string) {
-    served = connection.get();
-    world.taken.push_back(std::make_unique<TestConnection>(std::move(connection)));
-  }));
+  REQUIRE(world.mux.add_default(
+      [&](auto connection, std::string) {
+        served = connection.get();
+        world.taken.push_back(std::make_unique<TestConnection>(std::move(connection)));
+      },
+      Admit::anyone));
   std::unique_ptr<net::Connection> plain;
   const auto dialling = world.client.transport.dial(
       "server:7000", 2s, [&](Result<std::unique_ptr<net::Connection>> made) { plain = std::move(made.value()); });
@@ -326,12 +331,15 @@ TEST_CASE("a client needs no certificate for TLS, and is no member") {
   const auto port = net::Port::start({.log_sink = quiet}, {}, SecretFile::open(files).value());
   StreamMux mux = net::make_stream_mux(port, true, true);
   port->run_and_wait([&] { REQUIRE(port->mux().listen("127.0.0.1:0")); });
-  REQUIRE(mux.peeked_service("G", [](Stream stream) {
-    auto client = std::make_shared<Stream>(std::move(stream));
-    client->async_read(100, [client](const Result<Bytes>& question) {
-      client->async_write("saw " + question.value(), [client](Result<void>) { client->finish_writing(); });
-    });
-  }));
+  REQUIRE(mux.peeked_service(
+      "G",
+      [](Stream stream) {
+        auto client = std::make_shared<Stream>(std::move(stream));
+        client->async_read(100, [client](const Result<Bytes>& question) {
+          client->async_write("saw " + question.value(), [client](Result<void>) { client->finish_writing(); });
+        });
+      },
+      Admit::anyone));
   const auto ask = [&](const std::string& question) {
     const std::string command = "printf '" + question + "' | timeout 20 openssl s_client -quiet -verify_return_error " +
                                 "-CAfile " + directory.path().string() + "/authority.crt -connect " + mux.address() +

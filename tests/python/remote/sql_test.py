@@ -35,8 +35,9 @@ class Sql(RemoteCase):
 
     def test_the_verb_prints_tables_csv_and_json(self):
         self.assertEqual(self.verb(PEOPLE, '10'), 'name       age\nZoë         31\nLee, "Al"  104\n')
-        self.assertEqual(self.verb(PEOPLE, '100', '--csv'), 'name,age\n"Lee, ""Al""",104\n')
-        self.assertEqual(self.verb('--csv', "SELECT NULL a, '' b, x'ff' c"), 'a,b,c\n,"",x\'ff\'\n')
+        self.assertEqual(self.verb(PEOPLE, '100', '--csv'), '\ufeffname,age\n"Lee, ""Al""",104\n')
+        self.assertEqual(self.verb('--csv', "SELECT NULL a, '' b, x'ff' c"),
+                         '\ufeffa,b,c\n,"","{""base64"":""/w==""}"\n')
         self.assertEqual(self.verb('SELECT char(27, 155) a'), 'a\n\\x1b\\xc2\\x9b\n')
         found = json.loads(self.verb('--json', 'SELECT ?, ?, ?, ?, ?, ?', '-7', '"7"', '007', 'null', '[1,2]', ''))
         self.assertEqual(found['rows'], [[-7, '7', '007', None, '[1,2]', '']])
