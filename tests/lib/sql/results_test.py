@@ -115,7 +115,7 @@ class Results(LedgerCase):
         self.fill([{'price': '123456789012.30', 'rate': '1.0001'}], ['lines'])
         statement = 'SELECT sum(price * rate) s FROM lines'
         self.assertEqual(self.verb('sql', '--format', 'jsonl', statement), '{"s":"123469134691.201230"}\n')
-        self.assertEqual(self.verb('sql', '--csv', statement), '\ufeffs\r\n123469134691.201230\r\n')
+        self.assertEqual(self.verb('sql', statement), '               s\n123469134691.201\n')
         self.verb('export', '--sql', statement, self.files / 'sum.sqlite')
         with contextlib.closing(sqlite3.connect(self.files / 'sum.sqlite')) as file:
             self.assertEqual(file.execute('SELECT s FROM result').fetchall(), [('123469134691.201230',)])
