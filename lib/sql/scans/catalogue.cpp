@@ -37,8 +37,8 @@ void disambiguate_names(std::vector<CatalogueEntry>& all) {
     int numbered = 0;
   };
   std::map<std::string, Uses> uses;
-  for (const char* own : {"flotilla_tables", "flotilla_columns", "json_each", "json_tree", "sqlite_master",
-                          "sqlite_schema", "sqlite_temp_master", "sqlite_temp_schema"})
+  for (const char* own : {"flotilla_tables", "flotilla_columns", "json_each", "json_tree", "jsonb_each", "jsonb_tree",
+                          "sqlite_master", "sqlite_schema", "sqlite_temp_master", "sqlite_temp_schema"})
     uses[own].declared = 1;
   for (const CatalogueEntry& entry : all) {
     Uses& same = uses[detail::in_lowercase(entry.name)];

@@ -25,6 +25,8 @@ constexpr std::string_view allowed_functions =
     " radians sin sinh sqrt tan tanh trunc"
     " -> ->> json json_array json_array_length json_error_position json_extract json_group_array json_group_object"
     " json_insert json_object json_patch json_pretty json_quote json_remove json_replace json_set json_type json_valid"
+    " json_array_insert jsonb jsonb_array jsonb_array_insert jsonb_extract jsonb_group_array jsonb_group_object"
+    " jsonb_insert jsonb_object jsonb_patch jsonb_remove jsonb_replace jsonb_set"
     " caller";
 
 constexpr int steps_between_checks = 1000;
@@ -63,8 +65,10 @@ void confine(sqlite3* connection, Session& session) {
   // The JSON tables are used once before the authorizer is set, because it would refuse what their first use does.
   require_ok(sqlite3_exec(connection, "PRAGMA temp_store = MEMORY; SELECT 1 FROM json_each(1), json_tree(1)", nullptr,
                           nullptr, nullptr));
-  std::array<const char*, 3> kept{"json_each", "json_tree",
-                                  nullptr};  // sqlite_stmt would show other callers' statements
+  if (sqlite3_libversion_number() >= 3'051'000)
+    require_ok(sqlite3_exec(connection, "SELECT 1 FROM jsonb_each(1), jsonb_tree(1)", nullptr, nullptr, nullptr));
+  // The other modules go. For example, sqlite_stmt would show other callers' statements.
+  std::array<const char*, 5> kept{"json_each", "json_tree", "jsonb_each", "jsonb_tree", nullptr};
   require_ok(sqlite3_drop_modules(connection, kept.data()));
   require_ok(sqlite3_db_config(connection, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr));
   sqlite3_limit(connection, SQLITE_LIMIT_LENGTH, value_bytes_limit);

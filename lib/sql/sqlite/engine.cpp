@@ -1,6 +1,7 @@
 #include "sql/sqlite/engine.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <mutex>
 #include <stdexcept>
 
@@ -91,6 +92,7 @@ class Engine {
                                      SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_PRIVATECACHE, nullptr);
     connection_.reset(own);
     require_ok(code);
+    session_.connection = own;
     confine(own, session_);
     require_ok(sqlite3_db_config(own, SQLITE_DBCONFIG_DQS_DML, 0, nullptr));      // or a misspelled "column" is a text
     require_ok(sqlite3_db_config(own, SQLITE_DBCONFIG_ENABLE_QPSG, 1, nullptr));  // or parameters cause new plans
@@ -106,6 +108,8 @@ class Engine {
     for (CatalogueEntry& entry : catalogue_of(txn, !engine_key.rights.empty()))
       add_virtual_table(own, session_, std::move(entry));
   }
+  /// A connection closes only after its statements have ended.
+  ~Engine() { session_.time_probe.reset(); }
 
   void run(Run& run, const Request& request, Receiver& receiver) {
     session_.run = &run;
@@ -147,7 +151,7 @@ class Engine {
       return std::ranges::any_of(tokens, [words](const Token& token) { return token.is(words); });
     };
     uncached_->allows_in_lists = !has("collate") || !has("or");
-    uncached_->reads_json = has("->> json_extract");
+    uncached_->reads_json = has("->> json_extract jsonb_extract");
     prepare(text, *uncached_);
     const std::size_t bytes = sqlite3_stmt_status(uncached_->statement.get(), SQLITE_STMTSTATUS_MEMUSED, 0) +
                               uncached_->plans.size() * sizeof(Plan);
@@ -165,8 +169,9 @@ class Engine {
     for (const auto& [relation, sample] : samples) hash = odd_factor * hash + std::hash<std::string_view>()(sample);
     if (std::exchange(prepared.typed_for, hash) == hash) return;
     Budget& budget = session_.run->budget;
-    TypedStatement typed = with_types(request.text, {session_.relations, request.parameters, std::move(samples),
-                                                     sqlite3_libversion_number(), [&budget] { budget.check(); }});
+    TypedStatement typed =
+        with_types(request.text, {session_.relations, request.parameters, std::move(samples),
+                                  std::bind_front(formats_time, std::ref(session_)), [&budget] { budget.check(); }});
     for (const auto& notation : typed.notations) add_collation(connection_.get(), session_, notation);
     prepared.is_rewritten = true;
     if (typed.text != prepared.text) prepare(typed.text, prepared);

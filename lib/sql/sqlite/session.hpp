@@ -42,6 +42,7 @@ struct Prepared {
 };
 
 struct Session {
+  sqlite3* connection = nullptr;
   // These two are set during a statement.
   Run* run = nullptr;
   Prepared* prepared = nullptr;
@@ -49,7 +50,8 @@ struct Session {
   Notations collations;
   /// The virtual tables that statements have used, by their names in lowercase.
   std::map<std::string, const Relation*, std::less<>> relations;
-  std::vector<Number> formula_stack;  ///< kept between calls for its memory
+  std::vector<Number> formula_stack;         ///< kept between calls for its memory
+  std::shared_ptr<sqlite3_stmt> time_probe;  ///< see formats_time()
 };
 
 /// Registers a relation as a virtual table. Its columns are declared when it is first used.
@@ -61,6 +63,8 @@ void add_collation(sqlite3* connection, Session& session, const std::shared_ptr<
 /// These register the functions that functions.hpp describes.
 void add_number_functions(sqlite3* connection, Session& session);
 void add_text_functions(sqlite3* connection, Session& session);
+/// Whether strftime() takes this format and this modifier. SQLite itself is asked, because its versions keep adding some.
+bool formats_time(Session& session, std::string_view format, std::string_view modifier);
 
 /// Throws unless a function of SQLite has succeeded.
 void require_ok(int code);

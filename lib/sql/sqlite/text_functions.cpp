@@ -4,10 +4,8 @@
 #include <fmt/format.h>
 
 #include "encoding/time_text.hpp"
-#include "flotilla/detail/value_text.hpp"
 #include "sql/sqlite/callbacks.hpp"
 #include "sql/typing/functions.hpp"
-#include "sql/typing/tokens.hpp"
 #include "sql/values/notation.hpp"
 #include "sql/values/number.hpp"
 
@@ -97,7 +95,7 @@ void give_duration_count(sqlite3_context* to, Arguments arguments) {
 /// SQLite would answer a wrong modifier with NULL.
 void give_checked_modifier(sqlite3_context* to, Arguments arguments) {
   const Datum value = datum_of(arguments[0]);
-  if (value.type == Datum::Type::text && !is_time_modifier(value.bytes, sqlite3_libversion_number()))
+  if (value.type == Datum::Type::text && !formats_time(session_of(to), "%J", value.bytes))
     refuse(modifier_mistake(value.bytes));
   sqlite3_result_value(to, arguments[0]);
 }
@@ -110,43 +108,26 @@ void give_only_number(sqlite3_context* to, Arguments arguments) {
 
 }  // namespace
 
-bool is_time_modifier(std::string_view text, int sqlite_version) {
-  const std::string word = detail::in_lowercase(text);
-  if (is_among(word, "auto julianday localtime unixepoch utc") || word == "start of day" || word == "start of month" ||
-      word == "start of year")
-    return true;
-  if (is_among(word, "subsec subsecond")) return sqlite_version >= 3'042'000;
-  if (is_among(word, "ceiling floor")) return sqlite_version >= 3'046'000;
-  const std::size_t space = std::min(word.find_first_of(" \t\r\n"), word.size());
-  const std::string first = word.substr(0, space);
-  std::string unit = word.substr(std::min(word.find_first_not_of(" \t\r\n", space), word.size()));
-  if (first == "weekday") {
-    const auto day = Number::of_text(unit);
-    return day && day->numerator % day->denominator == 0 && day->to_double() >= 0 && day->to_double() < 7;
+bool formats_time(Session& session, std::string_view format, std::string_view modifier) {
+  if (!session.time_probe) {
+    // Some modifiers need a bare number, and a long shift stays within the calendar only if it starts at its other end.
+    constexpr const char* text =
+        "SELECT coalesce(strftime(?1, 2451545, ?2), strftime(?1, '0000-01-01', ?2), strftime(?1, '9999-01-01', ?2))";
+    sqlite3_stmt* made = nullptr;
+    require_ok(sqlite3_prepare_v2(session.connection, text, -1, &made, nullptr));
+    session.time_probe.reset(made, sqlite3_finalize);
   }
-  if (Number::of_text(first)) {
-    if (unit.ends_with('s')) unit.pop_back();
-    return !first.starts_with('.') && is_among(unit, "second minute hour day month year");
-  }
-  // What remains is an offset such as +01:30, or +0001-02-03.
-  if (word.find_first_not_of("+-0123456789:. ") != std::string::npos) return false;
-  return word.find('-', 1) != std::string::npos ? sqlite_version >= 3'043'000 : word.find(':') != std::string::npos;
+  const std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)> probe(session.time_probe.get(), sqlite3_reset);
+  require_ok(sqlite3_bind_text64(probe.get(), 1, format.data(), format.size(), SQLITE_TRANSIENT, SQLITE_UTF8));
+  require_ok(sqlite3_bind_text64(probe.get(), 2, modifier.data(), modifier.size(), SQLITE_TRANSIENT, SQLITE_UTF8));
+  if (const int code = sqlite3_step(probe.get()); code != SQLITE_ROW) require_ok(code);
+  return sqlite3_column_type(probe.get(), 0) != SQLITE_NULL;
 }
 
 std::string modifier_mistake(std::string_view text) {
   return fmt::format(
       "{} is no modifier of a time in this SQLite. Write one such as '-7 days', '+3 hours' or 'start of month'",
       Datum::of_text(text).quoted());
-}
-
-std::optional<char> unknown_time_conversion(std::string_view format, int sqlite_version) {
-  const std::string known = std::string("%dfHjJmMsSwWY") + (sqlite_version >= 3'044'000 ? "eFIklpPRTu" : "") +
-                            (sqlite_version >= 3'046'000 ? "gGUV" : "");
-  for (std::size_t at = 0; (at = format.find('%', at)) != std::string_view::npos; at += 2) {
-    const char letter = at + 1 < format.size() ? format[at + 1] : ' ';
-    if (known.find(letter) == std::string::npos) return letter;
-  }
-  return std::nullopt;
 }
 
 void add_text_functions(sqlite3* connection, Session& session) {

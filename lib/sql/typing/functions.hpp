@@ -1,7 +1,6 @@
 // The functions and collations that the typing pass writes into a statement. The text of a caller cannot call them.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -41,11 +40,7 @@ inline constexpr std::size_t operands_max = 100;  // SQLite 3.40 allows 127 argu
 
 }  // namespace formula
 
-/// Whether SQLite of this version takes the text as a modifier of date() and its like.
-bool is_time_modifier(std::string_view text, int sqlite_version);
 /// Says what a modifier must be.
 std::string modifier_mistake(std::string_view text);
-/// Returns the first conversion in a format of strftime() that SQLite of this version lacks.
-std::optional<char> unknown_time_conversion(std::string_view format, int sqlite_version);
 
 }  // namespace flotilla::sql

@@ -253,12 +253,14 @@ std::optional<Typer::Fields> Typer::common_fields(const std::string& name, Scope
 void Typer::add_json_fields(Source& source, Scope& scope) {
   std::vector<Operand> arguments;
   for (const Expression& argument : source.reference->arguments) arguments.push_back(value(argument, scope));
-  if (!is_among(source.reference->name, "json_each json_tree")) return;
+  const std::string& name = source.reference->name;
+  if (!is_among(name, "json_each json_tree jsonb_each jsonb_tree")) return;
   const Type whole = arguments.empty()       ? Type()
                      : arguments.size() == 1 ? arguments[0].type
                                              : arguments[0].type.part(arguments[1].type.literal);
-  const bool is_flat = source.reference->name == "json_each";
-  const Type element = is_flat ? whole.element() : whole.any_part();
+  const bool is_flat = name.ends_with("each");
+  Type element = is_flat ? whole.element() : whole.any_part();
+  if (name == "jsonb_each" && element.kind == Kind::json) element = element.any_part();  // it is no text there
   source.fields = {{"key", is_flat ? whole.element_key() : Type()},
                    {"value", element},
                    {"type", {Kind::text}},

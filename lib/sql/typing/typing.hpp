@@ -22,7 +22,8 @@ struct TypingContext {
   std::span<const Value> parameters = {};
   /// A value of each plain table, whose JSON tells which fields are strings.
   std::map<const Relation*, std::string_view> samples = {};
-  int sqlite_version = 0;
+  /// Whether strftime() of the present SQLite takes this format and this modifier.
+  std::function<bool(std::string_view, std::string_view)> formats_time = [](auto, auto) { return true; };
   /// The pass calls this regularly. It may throw.
   std::function<void()> check = [] {};
 };

@@ -26,7 +26,9 @@ Typer::Operand Typer::call(const Expression& expression, Scope& scope) {
   const std::string& name = expression.name;
   const syntax::CallClauses& clauses = *expression.clauses;
   std::vector<Operand> arguments;
-  for (const Expression& argument : expression.operands) arguments.push_back(open(argument, scope));
+  // The probability of likelihood() must stay the literal that it is.
+  for (const Expression& argument : expression.operands)
+    arguments.push_back(name == "likelihood" && !arguments.empty() ? Operand() : open(argument, scope));
   for (const syntax::OrderTerm& term : clauses.order) sort_term(term.expression, scope, true, false);
   if (clauses.filter) value(*clauses.filter, scope);
   if (clauses.window) window(*clauses.window, scope);
@@ -53,6 +55,10 @@ Typer::Operand Typer::call(const Expression& expression, Scope& scope) {
   }
   if (name == "json_extract")
     return {count == 2 ? json_part(arguments[0], arguments[1]) : arguments[0].type.any_part()};
+  if (is_among(name, "jsonb jsonb_extract")) {
+    const Type part = count == 2 ? json_part(arguments[0], arguments[1]) : arguments[0].type.any_part();
+    return {part.kind == Kind::json ? part.any_part() : part};  // an array or an object is no text there
+  }
   if (name.starts_with("json")) return {name == "json" ? arguments[0].type.computed() : Type()};
 
   // The others return one of their arguments.
@@ -185,11 +191,14 @@ Type Typer::extreme(const Expression& expression, std::vector<Operand>& argument
 
 Type Typer::time_function(const std::string& name, std::span<Operand> arguments) {
   if (name == "strftime" && !arguments.empty()) {
-    if (const auto letter = unknown_time_conversion(arguments[0].type.literal.value_or(""), context_.sqlite_version))
+    const std::string format = arguments[0].type.literal.value_or("");
+    for (std::size_t at = 0; (at = format.find('%', at)) != std::string::npos; at += 2) {
+      if (context_.formats_time(format.substr(at, 2), "+0 days")) continue;
       note(
-          fmt::format("strftime() has no %{} in this SQLite, so it would give NULL. All versions have %Y, %m, %d, %H, "
+          fmt::format("strftime() has no {} in this SQLite, so it would give NULL. All versions have %Y, %m, %d, %H, "
                       "%M, %S, %f, %j, %w, %W and %s",
-                      *letter));
+                      format.substr(at, 2)));
+    }
     if (arguments[0].type.is_time() && arguments.size() > 1)
       note(fmt::format("strftime() takes its format first. Write strftime({}, {})", source_of(arguments[1]),
                        source_of(arguments[0])));
@@ -206,7 +215,7 @@ Type Typer::time_function(const std::string& name, std::span<Operand> arguments)
                                                           : type.kind == Kind::moment && type.spelling.empty();
       if (has_seconds || is_constant) wrap(arguments[at], "flotilla_within_second(");
     } else if (type.literal) {
-      if (!is_time_modifier(*type.literal, context_.sqlite_version)) note(modifier_mistake(*type.literal));
+      if (!context_.formats_time("%J", *type.literal)) note(modifier_mistake(*type.literal));
       has_fraction = has_fraction || detail::in_lowercase(*type.literal).starts_with("subsec");
     } else {
       wrap(arguments[at], "flotilla_modifier(");

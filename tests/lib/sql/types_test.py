@@ -283,6 +283,25 @@ class Types(LedgerCase):
         self.keys('sent IS NULL', '1 3')  # its index lacks those rows
         self.keys('refund IS ?', '2', None)
 
+    def test_what_the_present_sqlite_offers_can_be_used(self) -> None:
+        self.fill([{'parts': [part('a', '9.00'), part('b', '10.00')]}])
+        version = tuple(map(int, self.result('SELECT sqlite_version()')['rows'][0][0].split('.')))
+        for since, statement, right in [
+                ((3, 40), 'SELECT key FROM @ WHERE likelihood(price < 1, 0.001)', '1'),
+                ((3, 40), "SELECT date('0001-01-01', '+9000 years'), date('9001-01-01', '-9000 years')",
+                 '9001-01-01,0001-01-01'),
+                ((3, 45), "SELECT json(jsonb_set(jsonb('[1]'), '$[0]', jsonb_array(2)))", '[[2]]'),
+                ((3, 45), "SELECT jsonb_extract(parts, '$[0].price') < jsonb_extract(parts, '$[1].price') FROM @", '1'),
+                ((3, 46), "SELECT strftime('%G-%V', day) FROM @", '2026-05'),
+                ((3, 51), "SELECT sum(p.value->>'price') FROM @, jsonb_each(parts) p", '19.0'),
+                ((3, 53), "SELECT json_array_insert('[1]', '$[0]', 2)", '[2,1]'),
+                ((3, 54), "SELECT date('2026-02-10', 'end of month'), date(day, 'weekday ' || -1) FROM @",
+                 '2026-02-28,2026-01-26')]:
+            if version >= since:
+                self.check(statement, right)
+            else:
+                self.refused(statement, 'no such|in this SQLite')
+
     def test_results_name_their_types(self) -> None:
         self.assertEqual(self.result('SELECT key, price * rate, avg(price), max(placed), day, hash, gift, note, parts, '
                                      'NULL FROM lines')['types'],
