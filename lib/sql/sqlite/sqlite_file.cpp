@@ -53,14 +53,14 @@ std::string digits_of(const FileColumn& column, std::string_view value) {
 }
 
 struct FileTable {
-  std::string name;
+  std::string name;  ///< in the file
   std::vector<FileColumn> columns = {};
   OwnedStatement insert{nullptr, sqlite3_finalize};
   // For a declared table:
   std::optional<Relation> relation = {};
   Bytes tag = {};
 
-  std::string definition(std::string_view as) const {
+  std::string definition() const {
     std::vector<std::string> parts;
     std::vector<std::string> key;
     for (const FileColumn& column : columns) {
@@ -69,7 +69,7 @@ struct FileTable {
       if (column.is_of_key) key.push_back(in_sql_quotes(column.name, '"'));
     }
     if (!key.empty()) parts.push_back(fmt::format("PRIMARY KEY ({})", fmt::join(key, ", ")));
-    return fmt::format("CREATE TABLE {} ({})", in_sql_quotes(as, '"'), fmt::join(parts, ", "));
+    return fmt::format("CREATE TABLE {} ({})", in_sql_quotes(name, '"'), fmt::join(parts, ", "));
   }
 };
 
@@ -137,12 +137,13 @@ class FileOfSqlite final : public detail::SqliteFile {
             {column.name, Type::of_column(column).name(), !column.may_be_null(), column.cell < relation.key.size()});
       // SQLite would replace NULL in an INTEGER PRIMARY KEY by a new number.
       if (relation.key.size() == 1 && !table.columns[0].is_required) table.columns[0].is_of_key = false;
-      execute_text(table.definition(table.name));
+      waiting_.push_back(&table);
     });
   }
 
   Result<void> add(std::string_view name, std::string_view key, std::string_view row) override {
     return attempt([&] {
+      create_waiting();
       FileTable& table = tables_.find(name)->second;
       const Relation& relation = table.relation.value();
       if (!encoding::take_prefix(row, table.tag))
@@ -176,7 +177,7 @@ class FileOfSqlite final : public detail::SqliteFile {
         FileColumn& column = table.columns.emplace_back(FileColumn{part.columns[at], type.substr(0, type.find(' '))});
         while (!taken.insert(detail::in_lowercase(column.name)).second) column.name += '_';
       }
-      if (is_new) execute_text(table.definition(table.name));
+      if (is_new) execute_text(table.definition());
       for (const std::vector<Value>& row : part.rows) {
         values_.clear();
         for (const Value& value : row) values_.push_back(datum_of_value(value));
@@ -186,7 +187,7 @@ class FileOfSqlite final : public detail::SqliteFile {
   }
 
   Result<void> finish() override {
-    return attempt([&] { execute_text("COMMIT"); });
+    return attempt([&] { create_waiting(), execute_text("COMMIT"); });
   }
 
  private:
@@ -204,6 +205,28 @@ class FileOfSqlite final : public detail::SqliteFile {
   }
   void execute_text(const std::string& text) const {
     check(sqlite3_exec(connection_.get(), text.c_str(), nullptr, nullptr, nullptr));
+  }
+
+  /// SQLite ignores the case of names, and keeps those that begin with sqlite_ for itself. So the tables get their names
+  /// only when all are known. Those that would be confused are numbered, as in a statement.
+  void create_waiting() {
+    if (waiting_.empty()) return;
+    std::map<std::string, int> uses;
+    for (const auto& [name, table] : tables_) ++uses[detail::in_lowercase(table.name)];
+    std::ranges::sort(waiting_, {}, &FileTable::name);
+    for (FileTable* const table : std::exchange(waiting_, {})) {
+      const std::string own = table->name;
+      const bool is_reserved = detail::in_lowercase(own).starts_with("sqlite_");
+      if (is_reserved || uses[detail::in_lowercase(own)] > 1) {
+        const std::string stem = is_reserved ? '_' + own : own;
+        table->name = stem;
+        for (int number = 1; !uses.try_emplace(detail::in_lowercase(table->name), 1).second; ++number)
+          table->name = fmt::format("{}#{}", stem, number);
+        remark_(fmt::format("The table {} is named {} in the file, because SQLite {}.", own, table->name,
+                            is_reserved ? "reserves its name" : "ignores the case of names"));
+      }
+      execute_text(table->definition());
+    }
   }
 
   /// Adds values_ as a row.
@@ -247,12 +270,13 @@ class FileOfSqlite final : public detail::SqliteFile {
     }
     execute_text(fmt::format(
         R"(ALTER TABLE {0} RENAME TO "flotilla:old"; {1}; INSERT INTO {0} SELECT {2} FROM "flotilla:old"; DROP TABLE "flotilla:old")",
-        in_sql_quotes(table.name, '"'), table.definition(table.name), fmt::join(values, ", ")));
+        in_sql_quotes(table.name, '"'), table.definition(), fmt::join(values, ", ")));
   }
 
   Remark remark_;
   std::unique_ptr<sqlite3, int (*)(sqlite3*)> connection_{nullptr, sqlite3_close};
   std::map<std::string, FileTable, std::less<>> tables_;
+  std::vector<FileTable*> waiting_;  ///< the declared tables that the file does not have yet
   // For the present row:
   std::vector<Cell> cells_;
   std::vector<std::uint8_t> wanted_;

@@ -1,4 +1,5 @@
 // The program `flotilla` with tables of the types that SQLite lacks. `lines` and `indexed_lines` differ only in their indexes.
+#include <array>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -66,6 +67,9 @@ constexpr auto indexed = model::table<std::int64_t, Line>(
 constexpr auto links = model::table<Link, Nothing>("links");
 constexpr auto word_list = model::table<std::string, Nothing>("words");
 constexpr auto labels = model::table<std::int64_t, Label>("labels", index("by_text", &Label::album, &Label::text));
+constexpr std::array awkward_names{model::table<std::string, Nothing>("Tags"),
+                                   model::table<std::string, Nothing>("tags"),
+                                   model::table<std::string, Nothing>("SQLite_tags")};
 
 }  // namespace ledger
 
@@ -76,5 +80,6 @@ int main(int count, char** words) {
   commands.add(lines, indexed, links, word_list, labels);
   commands.add(model::import_into(lines)).add(model::import_into(indexed)).add(model::import_into(links));
   commands.add(model::import_into(word_list)).add(model::import_into(labels));
+  for (const auto& table : awkward_names) commands.add(table).add(model::import_into(table));
   return flotilla::run_command_line(count, words, commands);
 }

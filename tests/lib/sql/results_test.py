@@ -84,7 +84,8 @@ class Results(LedgerCase):
         with contextlib.closing(sqlite3.connect(self.files / 'all.sqlite')) as file:
             self.assertEqual(file.execute('PRAGMA integrity_check').fetchall(), [('ok',)])
             self.assertEqual(file.execute("SELECT name FROM sqlite_master WHERE type = 'table' ORDER BY 1").fetchall(),
-                             [('indexed_lines',), ('labels',), ('lines',), ('links',), ('words',)])
+                             [('Tags#1',), ('_SQLite_tags',), ('indexed_lines',), ('labels',), ('lines',), ('links',),
+                              ('tags#2',), ('words',)])
             types = dict(file.execute("SELECT name, type FROM pragma_table_info('lines')"))
             self.assertEqual([types[name] for name in ('key', 'price', 'rebate', 'placed', 'day', 'gift', 'weight')],
                              ['INTEGER', 'DECIMAL(18,2)', 'TEXT', 'TIMESTAMP', 'DATE', 'BOOLEAN', 'REAL'])
@@ -96,6 +97,18 @@ class Results(LedgerCase):
             self.assertEqual(file.execute('SELECT * FROM result').fetchall(), [('2026-01-31', 12.5)])
         self.assertIn('--sql', self.verb('export', 'plain', self.files / 'plain.sqlite', status=1))
         self.assertIn('pipe', self.verb('export', '--all', '--format', 'sqlite', status=1))
+
+    def test_a_sqlite_file_renames_the_tables_whose_names_sqlite_cannot_have(self) -> None:
+        names = 'Tags', 'tags', 'SQLite_tags'
+        for name in names:
+            self.verb('import', name, '-', given=f'key\n{name}\n')
+        self.verb('export', '--all', self.files / 'all.sqlite')
+        self.verb('export', 'tags', self.files / 'one.sqlite')
+        with contextlib.closing(sqlite3.connect(self.files / 'all.sqlite')) as file:
+            for name, in_file in zip(names, ('Tags#1', 'tags#2', '_SQLite_tags')):
+                self.assertEqual(file.execute(f'SELECT key FROM "{in_file}"').fetchall(), [(name,)])
+        with contextlib.closing(sqlite3.connect(self.files / 'one.sqlite')) as file:
+            self.assertEqual(file.execute('SELECT key FROM tags').fetchall(), [('tags',)])
 
     def test_a_sqlite_file_spells_times_as_sqlite_does(self) -> None:
         self.fill([{'sent': '2026-01-31T10:30:00Z'}], ['lines'])
