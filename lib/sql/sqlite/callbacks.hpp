@@ -1,6 +1,7 @@
 // Registers C++ functions with SQLite, through which no exception may unwind.
 #pragma once
 
+#include <optional>
 #include <span>
 #include <string_view>
 
@@ -19,6 +20,9 @@ inline Session& session_of(sqlite3_context* context) {
 inline void give_text(sqlite3_context* to, std::string_view text) {
   sqlite3_result_text64(to, text.empty() ? "" : text.data(), text.size(), SQLITE_TRANSIENT, SQLITE_UTF8);
 }
+
+/// Returns nullopt for NULL. Throws for a text that is not wholly a number, and for a blob that holds no number of ours.
+std::optional<Number> number_of(sqlite3_value* value);
 
 /// `count` is the number of arguments, or -1 for any.
 template <void (*Function)(sqlite3_context*, Arguments)>

@@ -104,6 +104,7 @@ class Engine {
     add_function<give_caller>(own, session_, "caller", 0);
     add_function<give_count>(own, session_, "flotilla_count", 1);
     add_number_functions(own, session_);
+    add_conversion_functions(own, session_);
     add_text_functions(own, session_);
     for (CatalogueEntry& entry : catalogue_of(txn, !engine_key.rights.empty()))
       add_virtual_table(own, session_, std::move(entry));

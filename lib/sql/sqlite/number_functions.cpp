@@ -16,20 +16,11 @@ namespace {
 
 using MaybeNumber = std::optional<Number>;  // nullopt is NULL
 
-MaybeNumber number_of(sqlite3_value* value) {
-  const Datum given = datum_of(value);
-  if (given.type == Datum::Type::null) return std::nullopt;
-  if (given.type == Datum::Type::integer) return Number::of_integer(given.integer);
-  if (given.type == Datum::Type::text) {
-    if (auto exact = Number::of_text(given.bytes)) return exact;
-    if (sqlite3_value_numeric_type(value) == SQLITE_INTEGER) return Number::of_integer(sqlite3_value_int64(value));
-  }
-  if (Number passed; given.type == Datum::Type::blob && given.bytes.size() == sizeof passed) {
-    std::memcpy(&passed, given.bytes.data(), sizeof passed);
-    if (passed.is_valid()) return passed;
-  }
-  if (auto stored = given.type == Datum::Type::blob ? unpacked(given.bytes) : std::nullopt) return stored;
-  return Number::of_double(sqlite3_value_double(value));
+[[noreturn]] void refuse_overflow() {
+  refuse(
+      "integer overflow: a result does not fit into 64 bits. To calculate approximately, write CAST(... AS REAL) "
+      "around "
+      "an operand");
 }
 
 void give_number(sqlite3_context* to, const Number& number, formula::Outcome outcome) {
@@ -38,11 +29,10 @@ void give_number(sqlite3_context* to, const Number& number, formula::Outcome out
   if (outcome == formula::packed) return give_text(to, packed(number));
   if (number.is_int64()) return sqlite3_result_int64(to, static_cast<std::int64_t>(number.numerator));
   if (outcome == formula::large && (number.form == Number::Form::integer || number.form == Number::Form::rounded)) {
-    if (number.numerator <= 0 || number.numerator > UINT64_MAX)
-      refuse(
-          "a result does not fit into 64 bits. To calculate approximately, write CAST(... AS REAL) around an operand");
+    if (number.numerator <= 0 || number.numerator > UINT64_MAX) refuse_overflow();
     return give_text(to, fmt::format("{:020}", static_cast<std::uint64_t>(number.numerator)));
   }
+  if (outcome == formula::nearest && number.form == Number::Form::integer) refuse_overflow();
   double real = number.to_double();
   const bool must_be_exact = outcome == formula::exact || outcome == formula::compared;
   if (must_be_exact && number.form != Number::Form::floating && !number.is_short()) {
@@ -55,20 +45,27 @@ void give_number(sqlite3_context* to, const Number& number, formula::Outcome out
 }
 
 MaybeNumber apply_step(formula::Step step, const Number& left, const Number& right) {
-  if (step == formula::add) return left + right;
-  if (step == formula::subtract) return left - right;
-  if (step == formula::multiply) return left * right;
+  const bool has_integers = left.form == Number::Form::integer && right.form == Number::Form::integer;
+  if (step == formula::add || step == formula::subtract || step == formula::multiply) {
+    const Number result = step == formula::add ? left + right : step == formula::subtract ? left - right : left * right;
+    if (has_integers && !result.is_exact()) refuse_overflow();
+    return result;
+  }
   if (step == formula::round) return left.rounded(static_cast<std::int64_t>(std::clamp(right.to_double(), -1.0, 99.0)));
   if (step == formula::compare) {
     const Number difference = left - right;
     return difference.form == Number::Form::rounded ? difference : Number::of_integer(difference.sign());
   }
   if (right.sign() == 0) return std::nullopt;
+  if (has_integers && step != formula::divide)
+    return Number::of_integer(step == formula::remainder ? left.numerator % right.numerator
+                                                         : left.numerator / right.numerator);
   const Number quotient = left / right;
-  if (step == formula::remainder) return left - quotient.truncated() * right;
-  const bool has_integers = left.form == Number::Form::integer && right.form == Number::Form::integer;
+  if (step == formula::remainder)
+    return quotient.is_exact() ? left - quotient.truncated() * right
+                               : Number::of_floating(std::fmod(left.to_double(), right.to_double()), quotient.form);
   const bool is_whole = quotient.is_exact() && quotient.numerator % quotient.denominator == 0;
-  return has_integers && (step == formula::divide_as_sqlite || is_whole) ? quotient.truncated() : quotient;
+  return has_integers && is_whole ? quotient.truncated() : quotient;
 }
 
 void calculate(sqlite3_context* to, Arguments arguments) {
@@ -97,7 +94,7 @@ void calculate(sqlite3_context* to, Arguments arguments) {
 void round_number(sqlite3_context* to, Arguments arguments) {
   const MaybeNumber number = number_of(arguments[0]);
   if (!number || sqlite3_value_type(arguments.back()) == SQLITE_NULL) return;
-  sqlite3_result_double(to, number->rounded(arguments.size() == 1 ? 0 : sqlite3_value_int64(arguments[1])).to_double());
+  give_number(to, number->rounded(arguments.size() == 1 ? 0 : sqlite3_value_int64(arguments[1])), formula::nearest);
 }
 
 /// Makes an operand of a column of the result, which may be a packed text.
@@ -132,14 +129,6 @@ void convert_for_comparison(sqlite3_context* to, Arguments arguments) {
   if (number) return give_number(to, *number, outcome);
   refuse(fmt::format("cannot compare {} with {}: it takes {}", datum_of(arguments[1]).bytes, value.quoted(),
                      outcome == formula::large ? large_integer_form : "a number"));
-}
-
-/// Converts an operand of a bitwise operator, of %d or of CAST(... AS INTEGER), which SQLite would clamp to 2^63 - 1.
-void require_signed(sqlite3_context* to, Arguments arguments) {
-  if (sqlite3_value_type(arguments[0]) != SQLITE_TEXT) return sqlite3_result_value(to, arguments[0]);
-  refuse(fmt::format(
-      "{} is too large for SQLite's integers. Use / and % instead of bitwise operators or CAST, and %s in printf()",
-      datum_of(arguments[0]).quoted()));
 }
 
 int compare_number_texts(std::string_view left, std::string_view right) {
@@ -216,7 +205,6 @@ void add_aggregate(sqlite3* connection, Session& session, const char* name) {
 void add_number_functions(sqlite3* connection, Session& session) {
   add_function<calculate>(connection, session, "flotilla_calculate", -1);
   add_function<convert_for_comparison>(connection, session, "flotilla_number", 3);
-  add_function<require_signed>(connection, session, "flotilla_signed", 1);
   add_function<give_unpacked>(connection, session, "flotilla_unpacked", 1);
   add_function<require_places>(connection, session, "flotilla_places", 1);
   add_function<require_within_places>(connection, session, "flotilla_within_places", 2);

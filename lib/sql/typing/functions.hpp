@@ -15,7 +15,7 @@ namespace formula {
 enum Outcome : char {
   exact = 'E',     ///< a double. It is an error if the result has more than 15 digits
   packed = 'P',    ///< a text of exact_result.hpp, which needs the collation flotilla_packed
-  nearest = 'N',   ///< the nearest double
+  nearest = 'N',   ///< the nearest double. An integer stays one, and it is an error if that overflows
   compared = 'C',  ///< a double that compares with all decimals of 15 digits as the result does
   large = 'L',     ///< as a column of std::uint64_t shows it
   fraction = 'F'   ///< a blob, for another formula or for flotilla_sum(), flotilla_avg() and flotilla_total()
@@ -31,6 +31,7 @@ enum Step : char {
   multiply = '*',
   divide = '/',
   divide_as_sqlite = 'd',  ///< two integers give an integer
+  divide_integers = 'q',   ///< the same, where both are known to be integers
   remainder = '%',
   round = 'r',
   compare = 'c'  ///< gives -1, 0 or 1

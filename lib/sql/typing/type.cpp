@@ -238,6 +238,7 @@ Type Type::element_key() const {
 }
 
 Type Type::part(std::optional<std::string_view> path) const {
+  if (kind != Kind::json && !encoded) return any_part();
   if (!path) return element().kind == Kind::json ? any_part() : element();
   std::string_view rest = *path;
   if (!rest.starts_with('$') && rest.find_first_of(".[") == std::string_view::npos)

@@ -132,9 +132,7 @@ class Typer {
   Operand binary(const Expression& expression, Scope& scope);
   Operand arithmetic(Operand left, Operand right, std::size_t sign, char step);
   Operand continued(Operand left, Operand right, std::size_t sign, char step);
-  void require_number(Operand& operand);
   Type json_part(const Operand& json, const Operand& path);
-  Type cast(const Expression& expression, Scope& scope);
   Type choice(const Expression& expression, Scope& scope);
   void wrap(Operand& operand, const std::string& before, std::string_view after = ")");
 
@@ -144,6 +142,15 @@ class Typer {
   Operand rounding(const Expression& expression, std::vector<Operand>& arguments);
   Type extreme(const Expression& expression, std::vector<Operand>& arguments);
   Type time_function(const std::string& name, std::span<Operand> arguments);
+
+  // typing_conversions.cpp
+  Type cast(const Expression& expression, Scope& scope);
+  /// Refuses an operand whose type rules out a calculation.
+  void require_number(Operand& operand);
+  /// Finishes an operand that SQLite will read as a number. `wanted` is `integer`, `real`, or `number` for either.
+  void convert_to_number(Operand& operand, Kind wanted);
+  /// Finishes the operand for a function of ours, which then gets all its digits.
+  void pass_exactly(Operand& operand);
   void convert_for_format(std::span<Operand> arguments);
 
   // typing_comparisons.cpp

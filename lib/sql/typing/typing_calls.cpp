@@ -40,8 +40,10 @@ Typer::Operand Typer::call(const Expression& expression, Scope& scope) {
   if (count > 1 && is_among(name, "printf format")) convert_for_format(arguments);
   const bool is_real = is_among(name, real_functions);
   const bool is_whole = count == 1 && is_among(name, "ceil ceiling floor trunc");
-  for (Operand& argument : arguments)
-    finish(argument, is_real ? formula::nearest : is_whole ? formula::compared : formula::exact);
+  for (Operand& argument : arguments) {
+    if (is_whole) decode_json(argument), finish(argument, formula::compared), convert_to_number(argument, Kind::number);
+    is_real || name == "sign" ? convert_to_number(argument, Kind::real) : finish(argument);
+  }
   if (count > 0 && is_among(name, "min max")) return {extreme(expression, arguments)};
   if (count == 1 && clauses.is_distinct && name == "count") collate(arguments[0], false);
   if (is_among(name, "date datetime julianday strftime time timediff unixepoch"))
@@ -112,8 +114,7 @@ Typer::Operand Typer::rounding(const Expression& expression, std::vector<Operand
   if (is_round) {
     const auto& places = arguments.size() == 1 ? std::optional<std::string>("0") : arguments[1].type.literal;
     if (!places || !detail::integer_of(*places, type.scale) || type.scale > 30) type.scale = -1;
-    if (type.scale < 0 && type.is_stored && arguments.size() == 2)
-      finish(arguments[1]), wrap(arguments[1], "flotilla_places(");
+    if (type.scale < 0 && arguments.size() == 2) finish(arguments[1]), wrap(arguments[1], "flotilla_places(");
     type.scale = std::max(type.scale, -1);
     type.kind = type.is_stored || first.type.kind == Kind::decimal ? Kind::decimal
                 : type.kind == Kind::real                          ? Kind::real
@@ -121,13 +122,12 @@ Typer::Operand Typer::rounding(const Expression& expression, std::vector<Operand
   }
   Operand result;
   if (expression.name == "mod") {
-    if (type.kind != Kind::decimal || !type.is_stored || arguments[1].type.kind == Kind::real)
-      return finish(first, formula::nearest), finish(arguments[1], formula::nearest), Operand{{Kind::real}};
     result = arithmetic(first, arguments[1], first.span.last + 1, formula::remainder);
     type = result.type;
   } else if (first.steps.empty() && !first.type.is_quoted && type.kind != Kind::u64 &&
              !(is_round && first.type.is_column && first.type.is_stored)) {
     if (arguments.size() == 2) finish(arguments[1]);
+    if (!is_round) convert_to_number(first, Kind::number);
     return {type};
   } else if (arguments.size() == 2) {
     result = continued(first, arguments[1], first.span.last + 1, formula::round);
@@ -140,36 +140,6 @@ Typer::Operand Typer::rounding(const Expression& expression, std::vector<Operand
   rewrite_.replace(expression.clauses->close, "");
   result.type = type;
   return result;
-}
-
-/// SQLite's versions differ in how %.2f rounds a half, so a decimal is rounded before. %d would clamp a large integer.
-void Typer::convert_for_format(std::span<Operand> arguments) {
-  if (!arguments[0].type.literal) return;
-  const std::string_view format = *arguments[0].type.literal;
-  std::size_t next = 1;
-  for (std::size_t at = 0; (at = format.find('%', at)) != std::string_view::npos && next < arguments.size(); ++at) {
-    const std::size_t begin = at + 1;
-    at = format.find_first_not_of("-+ #!,.0123456789l", begin);
-    if (at == std::string_view::npos || format[at] == '*') return;
-    if (format[at] == '%') continue;
-    Operand& argument = arguments[next++];
-    if (is_among(format.substr(at, 1), "d i u x X o f e E g G")) decode_json(argument);
-    if (is_among(format.substr(at, 1), "d i u x X o") && argument.type.kind == Kind::u64) {
-      finish(argument);
-      if (argument.type.is_quoted) unquote(argument, argument);
-      wrap(argument, "flotilla_signed(");
-    }
-    const std::string_view options = format.substr(begin, at - begin);
-    unsigned places = 6;
-    if (const std::size_t point = options.find('.');
-        format[at] != 'f' ||
-        (point != std::string_view::npos && !detail::integer_of(options.substr(point + 1), places)))
-      continue;
-    if (argument.type.kind != Kind::decimal && argument.type.kind != Kind::quotient) continue;
-    rewrite_.wrap(argument.span, "", fmt::format(", {}", places));
-    begin_formula(argument);
-    argument.steps += {formula::operand, formula::round};
-  }
 }
 
 Type Typer::extreme(const Expression& expression, std::vector<Operand>& arguments) {

@@ -185,21 +185,6 @@ Typer::Operand Typer::column(const Expression& expression, const Scope& scope) {
   return {{.collation = Collation::other}};
 }
 
-void Typer::require_number(Operand& operand) {
-  decode_json(operand);
-  const Type& type = operand.type;
-  if (type.tick != 0) unquote(operand, operand);
-  if (type.is_time()) {
-    note(
-        fmt::format("cannot calculate with {0}, which is a text. Use unixepoch({0}) for seconds, julianday() for days, "
-                    "or date(..., '+7 days')",
-                    source_of(operand)));
-  } else if (type.kind == Kind::notated && type.column->has_rank()) {
-    note(fmt::format("cannot calculate with {}, which is a text. Use the column {}_number", source_of(operand),
-                     type.column->name));
-  }
-}
-
 Typer::Operand Typer::unary(const Expression& expression, Scope& scope) {
   Operand operand = open(expression.operands[0], scope);
   if (expression.name == "+") {
@@ -209,12 +194,15 @@ Typer::Operand Typer::unary(const Expression& expression, Scope& scope) {
   }
   if (expression.name == "not") return finish(operand), Operand{boolean_type()};
   require_number(operand);
-  if (expression.name == "~") {
-    finish(operand);
-    if (operand.type.kind == Kind::u64) wrap(operand, "flotilla_signed(");
-    return {{.kind = Kind::integer, .scale = 0}};
+  if (expression.name == "~")
+    return convert_to_number(operand, Kind::integer), Operand{{.kind = Kind::integer, .scale = 0}};
+  const bool is_literal = expression.operands[0].bare().kind == Expression::Kind::literal && operand.type.literal;
+  if (is_literal && operand.type.kind == Kind::real && operand.type.literal == "9223372036854775808") {
+    operand.type.kind = Kind::integer;  // SQLite reads it with its sign as the least integer
+    operand.type.scale = 0;
   }
-  if (operand.type.kind == Kind::u64 || operand.type.is_quoted) begin_formula(operand);
+  const bool is_safe = operand.type.is_number() && (is_literal || operand.type.kind >= Kind::decimal);
+  if (!is_safe || operand.type.is_quoted) begin_formula(operand);
   if (!operand.steps.empty()) rewrite_.replace(expression.token, ""), operand.steps.push_back(formula::negate);
   Type type{.kind = operand.type.is_number() ? operand.type.kind : Kind::number,
             .scale = operand.type.scale,
@@ -240,10 +228,7 @@ Typer::Operand Typer::binary(const Expression& expression, Scope& scope) {
     return {{.kind = Kind::text, .encoded = may_have_quotes ? std::make_shared<const Type>(part) : nullptr}};
   }
   if (is_among(sign, "and or")) return {boolean_type()};
-  for (Operand* operand : {&left, &right}) {
-    require_number(*operand);
-    if (operand->type.kind == Kind::u64) wrap(*operand, "flotilla_signed(");
-  }
+  for (Operand* operand : {&left, &right}) require_number(*operand), convert_to_number(*operand, Kind::integer);
   return {{.kind = Kind::integer, .scale = 0}};
 }
 
@@ -258,19 +243,16 @@ Typer::Operand Typer::arithmetic(Operand left, Operand right, std::size_t sign, 
   if (std::min(left.type.scale, right.type.scale) >= 0 && (step != formula::divide || type.kind < Kind::decimal))
     type.scale = step == formula::multiply ? std::min(left.type.scale + right.type.scale, 99)
                                            : std::max(left.type.scale, right.type.scale);
-  const bool may_be_fraction = std::max(left.type.is_number() ? left.type.kind : Kind::integer,
-                                        right.type.is_number() ? right.type.kind : Kind::integer) > Kind::integer;
-  // SQLite's % takes the integer parts of its operands.
-  const bool is_sqlite_remainder = step == formula::remainder && !type.is_stored && type.kind != Kind::u64;
-  if (!may_be_fraction || type.kind == Kind::real || is_sqlite_remainder) {
-    finish(left, formula::nearest), finish(right, formula::nearest);
-    type.is_stored = false;
-    return {type};
-  }
-  if (step == formula::divide && type.kind < Kind::decimal) step = formula::divide_as_sqlite;
+  // All else is a formula, because SQLite turns an integer that overflows into a double, and its % drops fractions.
+  if (type.kind == Kind::real) type.is_stored = false;
+  if (type.kind == Kind::real && step != formula::remainder)
+    return convert_to_number(left, Kind::real), convert_to_number(right, Kind::real), Operand{type};
+  if (step == formula::divide && type.kind < Kind::decimal)
+    step = type.kind == Kind::integer ? formula::divide_integers : formula::divide_as_sqlite;
   if (step == formula::divide) type.kind = Kind::quotient;
   Operand result = continued(std::move(left), std::move(right), sign, step);
   result.type = type;
+  if (type.kind == Kind::real) finish(result);
   return result;
 }
 
@@ -291,54 +273,6 @@ Type Typer::json_part(const Operand& json, const Operand& path) {
   if (sample != context_.samples.end() && json.type.column->name == "value" && path.type.literal)
     return type_in_sample(sample->second, *path.type.literal);
   return json.type.part(path.type.literal);
-}
-
-Type Typer::cast(const Expression& expression, Scope& scope) {
-  const auto has = [&](auto... words) { return ((expression.name.find(words) != std::string::npos) || ...); };
-  // These are SQLite's rules for the affinity of a type's name.
-  const Kind wanted = has("int")                    ? Kind::integer
-                      : has("char", "clob", "text") ? Kind::text
-                      : has("blob")                 ? Kind::blob
-                      : has("real", "floa", "doub") ? Kind::real
-                                                    : Kind::number;
-  Operand from = open(expression.operands[0], scope);
-  if (wanted != Kind::text && wanted != Kind::blob) decode_json(from);
-  if (wanted == Kind::real && from.type.is_column && from.type.is_stored_decimal()) begin_formula(from);
-  finish(from, wanted == Kind::real ? formula::nearest : wanted == Kind::integer ? formula::compared : formula::exact);
-  Type type{.kind = wanted, .scale = wanted == Kind::integer ? 0 : -1};
-  const Collation collation = from.type.collation;
-  if (wanted == Kind::number && has("date", "time") && !from.type.is_number()) {
-    const std::string mistake = fmt::format(
-        "CAST({0} AS {1}) would give only the first number of the text. Write date({0}), datetime({0}) or time({0})",
-        source_of(from), expression.name);
-    if (from.type.kind == Kind::null) type.kind = Kind::null;
-    // Any other operand may be a number, such as a year or a Unix time, which the cast leaves whole.
-    from.type.is_time() ? note(mistake)
-                        : wrap(from, fmt::format("flotilla_only_number({}, ", in_sql_quotes(mistake, '\'')));
-  }
-  const bool is_ours = from.type.kind == Kind::notated || from.type.kind == Kind::json;
-  if (wanted == Kind::number && is_ours && has("uuid", "json"))
-    note(fmt::format("SQLite has no type {1}, so CAST({0} AS {1}) would give a number. Write {0} without the CAST",
-                     source_of(from), expression.name));
-  // The type's last tokens may be such as `(10, 2)`. With only one number, it has no places.
-  if (const std::size_t close = expression.span.last - 1;
-      wanted == Kind::number && has("numeric", "dec") && from.type.is_stored && tokens_[close].is(")")) {
-    unsigned places = 0;
-    if (!tokens_[close - 2].is(",") || detail::integer_of(tokens_[close - 1].text, places))
-      wrap(from, fmt::format("flotilla_within_places({}, ", places));
-  }
-  if (from.type.tick != 0 && type.is_number()) unquote(from, from);
-  if (from.type.kind == Kind::u64 && (wanted == Kind::integer || wanted == Kind::number))
-    wrap(from, "flotilla_signed(");
-  if (wanted == Kind::number && from.type.kind == Kind::decimal) {
-    if (from.type.is_quoted) unquote(from, from);
-    type = from.type.computed();
-  }
-  if (wanted == Kind::text && from.type.is_text() && (collation == Collation::own || from.type.kind == Kind::json))
-    type = from.type.computed();
-  type.has_affinity = wanted != Kind::blob;
-  type.collation = collation == Collation::own && type.kind != Kind::notated ? Collation::other : collation;
-  return type;
 }
 
 Type Typer::choice(const Expression& expression, Scope& scope) {

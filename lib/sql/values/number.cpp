@@ -13,6 +13,7 @@ namespace {
 
 __extension__ using Unsigned128 = unsigned __int128;
 
+constexpr int double_bits = 53;
 constexpr int fraction_bits_max = 120;
 constexpr Int128 fraction_end = Int128{1} << fraction_bits_max;
 
@@ -111,7 +112,6 @@ bool Number::is_short() const {
 
 double Number::to_double() const {
   if (!is_exact()) return real;
-  constexpr int double_bits = 53;
   if (bits_of(numerator) <= double_bits && bits_of(denominator) <= double_bits)
     return static_cast<double>(static_cast<std::int64_t>(numerator)) /
            static_cast<double>(static_cast<std::int64_t>(denominator));
@@ -194,6 +194,7 @@ Number Number::rounded(std::int64_t places) const {
     const auto decimal = units < 0.1 ? Number() : of_digits(real, units < 1e14 ? 15 : 0);
     return decimal ? of_double(decimal->rounded(places).to_double()) : *this;
   }
+  if (form == Form::integer && bits_of(numerator) > double_bits) return *this;  // a fraction would end as a double
   Number result{magnitude(numerator) / denominator, 1, 0, Form::fraction};
   Int128 rest = magnitude(numerator) % denominator;
   for (; places > 0 && rest != 0; --places, rest = 10 * rest % denominator) {

@@ -42,7 +42,7 @@ TEST_CASE_FIXTURE(Shop, "sql: values are read and compared as people write them"
               {"payment = 'AB000000-0000-0000-0000-000000000000'", "[1]"},
               {"total = '0.20'", "[2]"},
               {"tags ->> 1 = 'rush'", "[2]"},
-              {"key = CAST('3rd' AS NUMERIC)", "[3]"},
+              {"key = CAST('3' AS NUMERIC)", "[3]"},
               {"seller = CAST(x'626f62' AS TEXT)", "[4]"}},
              "SELECT key FROM orders WHERE ");
 }

@@ -131,9 +131,59 @@ class Types(LedgerCase):
                 "printf('%s %d', 1, hash)": 'too large', "printf('%x', hash + 1)": 'too large',
                 "strftime(day, '%Y')": r"strftime\('%Y', day\)", "extra->>'at' > 1": 'in UTC$'}.items():
             self.refused(f'SELECT {expression} FROM @', words)
-        # SQLite's rules still hold for its own types.
-        self.check("SELECT CAST(price AS NUMERIC(10, 2)), CAST(7 AS DECIMAL(10, 2)) / 2, round(1234, -2), "
-                   "printf('%s %d', hash, hash % 10) FROM @", f'411.06,3,1234.0,{LARGE} 7')
+        self.check("SELECT CAST(price AS NUMERIC(10, 2)), CAST(7 AS DECIMAL(10, 1)) / 2, "
+                   "printf('%s %d', hash, hash % 10) FROM @", f'411.06,3.5,{LARGE} 7')
+
+    def test_a_text_is_a_number_only_as_a_whole(self) -> None:
+        uses = ['CAST(note AS NUMERIC)', 'CAST(note AS INTEGER)', 'CAST(note AS REAL)', 'CAST(note AS BOOLEAN)',
+                'note + 0', '-note', 'note * (weight + 1)', 'note % 1000', 'note | 0', '~note', 'abs(note)',
+                'round(note)', 'ceil(note)', 'pow(note, 1)', 'sum(note)', 'avg(note)', "printf('%d', note)",
+                "printf('%.1f', note)", "printf('%g', note)", "json_array(note)->>0 + 0"]
+        self.fill({'note': note} for note in (' 3e2 ', '1,250.00', '', '3rd', '0x10', '1e999', 'NaN', '1 2'))
+        row = self.result(f'SELECT {", ".join(uses)} FROM lines WHERE key = 1')['rows'][0]
+        self.assertEqual([float(value) for value in row], [300] * 5 + [-300, 300, 300, 300, -301] + [300] * 10)
+        for use in uses:
+            self.refused(f'SELECT {use} FROM @ WHERE key = 2', "'1,250.00' is not a number")
+        for key in range(3, 9):
+            self.refused(f'SELECT CAST(note AS REAL) FROM @ WHERE key = {key}', 'nullif' if key == 3 else 'not a number')
+        self.check("SELECT CAST(nullif(note, '') AS NUMERIC) FROM @ WHERE key = 3", 'None')
+
+    def test_a_cast_keeps_the_number_or_is_refused(self) -> None:
+        self.fill([{'weight': 1e19, 'rebate': '1234567890123456.78', 'extra': part('a', '-2.50')}])
+        for expression, right in {
+                "CAST('12.00' AS INTEGER)": '12', 'CAST(-3.7 AS INTEGER)': '-3', "CAST(extra->>'price' AS INT)": '-2',
+                'CAST(rebate AS INTEGER)': '1234567890123456', f'CAST(CAST({-2**63} AS REAL) AS INTEGER)': str(-2**63),
+                f"CAST('{2**63 - 1}' AS NUMERIC)": str(2**63 - 1), "CAST('7.0' AS NUMERIC) / 2": '3.5',
+                "CAST('0.30000000000000004' AS NUMERIC)": '0.30000000000000004', "CAST('+1e300' AS NUMERIC)": '1E+300',
+                "CAST('0.10000000000000001' AS REAL)": '0.1', 'CAST(NULL AS INTEGER)': 'None'}.items():
+            self.check(f'SELECT {expression} FROM @', right)
+        for expression, words in {
+                'CAST(weight AS INTEGER)': 'too large', 'CAST(-weight AS INTEGER)': 'too large', 'weight & 1': 'too large',
+                'CAST(9e999 AS INTEGER)': 'too large', f'CAST(CAST({2**63 - 1} AS REAL) AS INTEGER)': 'too large',
+                f"CAST('{2**63}' AS INTEGER)": 'too large', f"CAST('{2**63}' AS NUMERIC)": 'too large',
+                "printf('%d', weight)": 'too large', 'CAST(rebate * 10000 AS INTEGER)': 'too large',
+                "CAST('12.50' AS INTEGER)": 'not an integer', "CAST('1234567890123456.78' AS NUMERIC)": 'more digits',
+                f"CAST('{'1' * 40}' AS NUMERIC)": 'more digits', 'CAST(day AS INTEGER)': 'not a number',
+                "CAST('1.005' AS DECIMAL(10, 2))": '2 places', "CAST(x'31' AS INTEGER)": 'blob',
+                f"CAST('{2**63 - 1}' + 1 AS INTEGER)": 'too large', "sign('1,250')": 'not a number',
+                'round(1234, -2)': 'negative'}.items():
+            self.refused(f'SELECT {expression} FROM @', words)
+
+    def test_an_integer_that_overflows_is_refused(self) -> None:
+        self.fill([{}, {}])
+        most, least = 2**63 - 1, -2**63
+        # The types of the first are known before the statement runs, and those of the second are not.
+        for numbers in (f'(SELECT {most} AS most, {least} AS least FROM @)',
+                        f"(SELECT '{most}'->>'$' AS most, '[{least}]'->>0 AS least FROM @)"):
+            for expression in ('most + 1', 'least - 1', 'most * 2', 'least / -1', '-least', 'abs(least)', 'sum(most)',
+                               'most * most * most * most', 'sum(most) OVER ()', 'most + 1 > 0', 'max(most + 1)',
+                               'CAST(most + 1 AS TEXT)', '(most + 1) * CAST(1 AS REAL)'):
+                self.refused(f'SELECT {expression} FROM {numbers}', 'integer overflow')
+            self.check(f'SELECT (most + most) / 2, least % -1, -7 / 2, -7 % 2, round(most), mod(most, 10), '
+                       f'CAST(most AS REAL) * 2 > most FROM {numbers} LIMIT 1', f'{most},0,-3,-1,{most},7,1')
+        self.refused('SELECT ? + 1', 'integer overflow', most)
+        self.refused('WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i * 2 FROM n) SELECT i FROM n LIMIT 70', 'overflow')
+        self.check('SELECT 5.5 % 2, CAST(1e30 AS REAL) % 8, CAST(5.5 AS REAL) % 0', '1.5,0.0,None')
 
     def test_functions_of_times_take_the_spellings_that_comparisons_take(self) -> None:
         self.check("SELECT date('2026-1-5'), datetime(?), date('2026-12-31T23:59:59.9996Z', '+1 day'), "
@@ -314,7 +364,8 @@ class Types(LedgerCase):
 
     def test_a_blob_cannot_pass_for_a_number_without_a_denominator(self) -> None:
         self.fill([{'price': '1.50'}])
-        self.check(f"SELECT price + zeroblob(48), price + x'03{'00' * 48}' FROM @", '1.5,1.5')
+        for blob in 'zeroblob(48)', f"x'03{'00' * 48}'":
+            self.refused(f'SELECT price + iif(gift, 0, {blob}) FROM @', 'a blob is not a number')
 
     def test_a_statement_cannot_call_internal_functions_or_nest_without_limit(self) -> None:
         self.refused("SELECT flotilla_count('@')", 'not allowed')
