@@ -3,7 +3,6 @@
 
 #include <thread>
 
-#include <fmt/format.h>
 #include <sqlite3.h>
 
 #include "flotilla/detail/running_query.hpp"
@@ -12,19 +11,10 @@
 namespace flotilla::sql {
 namespace {
 
-/// What a caller gets for a decimal with more than 15 digits. Most callers turn a number into a double, so they get
-/// only the long decimals that ResultForm::may_round allows.
-enum class LongDecimals : std::uint8_t { doubles, digits, all_digits };
-
-Value value_in_row(sqlite3_stmt* row, int at, const Prepared& prepared, LongDecimals wanted) {
-  const ResultForm& form = prepared.forms[at];
-  ResultValue result = result_value(datum_of(sqlite3_column_value(row, at)), form);
-  if (result.digits && !form.may_round && wanted != LongDecimals::all_digits)
-    refuse(
-        fmt::format("{} in the column {} has more than 15 digits, which a floating-point number would round. Use "
-                    "the column {}_units, or `flotilla sql --format`",
-                    *result.digits, prepared.columns[at], form.stored_name));
-  return result.digits && wanted != LongDecimals::doubles ? std::move(*result.digits) : result.value.copy();
+/// A long decimal becomes a text, because most callers would turn a number into a double.
+Value value_in_row(sqlite3_stmt* row, int at, const Prepared& prepared) {
+  ResultValue result = result_value(datum_of(sqlite3_column_value(row, at)), prepared.forms[at]);
+  return result.digits ? std::move(*result.digits) : result.value.copy();
 }
 
 class DecodedRows final : public Receiver {
@@ -38,7 +28,7 @@ class DecodedRows final : public Receiver {
     budget.charge(2 * sizeof(std::vector<Value>) + values.size() * sizeof(Value));
     for (int at = 0; at < std::ssize(values); ++at) {
       budget.charge(datum_of(sqlite3_column_value(row, at)).bytes.size());
-      values[at] = value_in_row(row, at, *prepared_, LongDecimals::doubles);
+      values[at] = value_in_row(row, at, *prepared_);
     }
   }
 
@@ -51,7 +41,7 @@ class DecodedRows final : public Receiver {
 /// Encodes each row at once. That takes a tenth of the memory, and shows exactly when the result becomes too large.
 class EncodedRows : public Receiver {
  public:
-  EncodedRows(bool has_types, LongDecimals wanted) : has_types_(has_types), wanted_(wanted) {}
+  explicit EncodedRows(bool has_types) : has_types_(has_types) {}
 
   void begin(Prepared& prepared) override {
     prepared_ = &prepared;
@@ -64,7 +54,7 @@ class EncodedRows : public Receiver {
     head.list(sqlite3_column_count(row));
     rows_ += head.take();
     for (int at = 0; at < sqlite3_column_count(row); ++at) {
-      rows_ += encode_value(value_in_row(row, at, *prepared_, wanted_));
+      rows_ += encode_value(value_in_row(row, at, *prepared_));
       if (heads_bytes + columns_.size() + types_.size() + rows_.size() > value_bytes_limit) refuse_size();
     }
     ++count_;
@@ -87,7 +77,6 @@ class EncodedRows : public Receiver {
 
  private:
   bool has_types_;
-  LongDecimals wanted_;
   const Prepared* prepared_ = nullptr;
   Bytes columns_;
   Bytes types_;
@@ -98,7 +87,7 @@ class EncodedRows : public Receiver {
 /// Sends the rows in parts while the statement runs, and waits whenever the caller lags behind.
 class SentRows final : public EncodedRows {
  public:
-  explicit SentRows(const ReadTxn& txn) : EncodedRows(true, LongDecimals::all_digits), txn_(txn) {}
+  explicit SentRows(const ReadTxn& txn) : EncodedRows(true), txn_(txn) {}
 
   void add(sqlite3_stmt* row, Budget& budget) override {
     EncodedRows::add(row, budget);
@@ -144,7 +133,7 @@ Result<Bytes> answer(const ReadTxn& txn, std::string_view text, std::span<const 
                      bool wants_types) {
   if (SentRows sent(txn); detail::RunningQuery(txn).takes_parts())
     return execute(txn, {text, parameters, limits, true}, sent).map([] { return Bytes(); });
-  EncodedRows rows(wants_types, wants_types ? LongDecimals::digits : LongDecimals::doubles);
+  EncodedRows rows(wants_types);
   return execute(txn, {text, parameters, limits, true}, rows).map([&] { return rows.take(); });
 }
 

@@ -1,5 +1,7 @@
 // The query of model::sql, and its arguments and results as JSON.
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <cmath>
 
 #include <fmt/format.h>
@@ -65,12 +67,26 @@ std::string sql_json_of(const sql::Value& value) {
   return digits.find_first_of(".e") == std::string::npos ? digits + ".0" : digits;
 }
 
-/// A decimal with more than 15 digits comes as a text, but a number of JSON has room for all of them.
-bool is_long_decimal(const sql::Value& value, std::string_view type) {
-  constexpr std::size_t double_digits = 15;
-  const auto* const text = std::get_if<std::string>(&value);
-  return text != nullptr && text->size() > double_digits && type.starts_with("decimal") && !type.ends_with(" string") &&
-         text->find_first_not_of("-.0123456789") == std::string::npos && encoding::JsonView::parse(*text);
+/// Spells a cell of a column of this type. A decimal has no exponent, and all the places that the type names.
+std::string sql_cell_json(const sql::Value& value, std::string_view type) {
+  std::size_t places = 0;
+  if (!encoding::take_prefix(type, "decimal(") || !detail::integer_of(encoding::take_digits(type), places))
+    return sql_json_of(value);
+  std::string digits;
+  if (const auto* const integer = std::get_if<std::int64_t>(&value)) {
+    digits = std::to_string(*integer);
+  } else if (const auto* const real = std::get_if<double>(&value); real != nullptr && std::isfinite(*real)) {
+    std::array<char, 400> buffer{};
+    const double number = *real == 0 ? 0 : *real;  // a decimal has no negative zero
+    digits.assign(buffer.data(),
+                  std::to_chars(buffer.data(), buffer.data() + buffer.size(), number, std::chars_format::fixed).ptr);
+  } else {
+    return sql_json_of(value);
+  }
+  if (places == 0) return digits;
+  if (digits.find('.') == std::string::npos) digits += '.';
+  digits.resize(std::max(digits.size(), digits.find('.') + 1 + places), '0');
+  return digits;
 }
 
 std::string sql_json_list(const auto& items, const auto& json_of) {
@@ -98,7 +114,7 @@ std::string sql::described_json(const DescribedRows& rows) {
   const auto json_of_row = [&types](const std::vector<Value>& row) {
     return sql_json_list(row, [&](const Value& value) {
       const std::size_t at = &value - row.data();
-      return at < types.size() && is_long_decimal(value, types[at]) ? std::get<std::string>(value) : sql_json_of(value);
+      return at < types.size() ? sql_cell_json(value, types[at]) : sql_json_of(value);
     });
   };
   return fmt::format(R"({{"columns":{},"types":{},"rows":{}}})", sql_json_list(rows.columns, encoding::json_text),

@@ -24,15 +24,15 @@ inline void give_text(sqlite3_context* to, std::string_view text) {
 /// Returns nullopt for NULL. Throws for a text that is not wholly a number, and for a blob that holds no number of ours.
 std::optional<Number> number_of(sqlite3_value* value);
 
-/// `count` is the number of arguments, or -1 for any.
+/// `count` is the number of arguments, or -1 for any. `flags` are those of sqlite3_create_function().
 template <void (*Function)(sqlite3_context*, Arguments)>
-void add_function(sqlite3* connection, Session& session, const char* name, int count) {
+void add_function(sqlite3* connection, Session& session, const char* name, int count, int flags = 0) {
   const auto call = [](sqlite3_context* to, int given, sqlite3_value** values) {
     if (!session_of(to).run->budget.guard([&] { Function(to, Arguments(values, given)); }))
       sqlite3_result_error_code(to, SQLITE_ERROR);
   };
-  require_ok(sqlite3_create_function(connection, name, count, SQLITE_UTF8 | SQLITE_DETERMINISTIC, &session, call,
-                                     nullptr, nullptr));
+  require_ok(sqlite3_create_function(connection, name, count, SQLITE_UTF8 | SQLITE_DETERMINISTIC | flags, &session,
+                                     call, nullptr, nullptr));
 }
 
 /// SQLite lets no collation report an error. So a failure is recorded in the budget, and ends the statement at its next

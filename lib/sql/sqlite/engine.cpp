@@ -101,10 +101,15 @@ class Engine {
     constexpr unsigned bloom_filters = 0x80000;
     if (sqlite3_libversion_number() < 3'042'000)
       sqlite3_test_control(SQLITE_TESTCTRL_OPTIMIZATIONS, own, bloom_filters);
+    // From 3.52 on, SQLite would compare a text column with 17 digits of a number, of which a decimal has only 15.
+    constexpr int floating_point_digits = 1023;  // older headers lack SQLITE_DBCONFIG_FP_DIGITS
+    if (sqlite3_libversion_number() >= 3'052'000)
+      require_ok(sqlite3_db_config(own, floating_point_digits, 15, nullptr));
     add_function<give_caller>(own, session_, "caller", 0);
     add_function<give_count>(own, session_, "flotilla_count", 1);
     add_number_functions(own, session_);
     add_conversion_functions(own, session_);
+    add_spelling_functions(own, session_);
     add_text_functions(own, session_);
     for (CatalogueEntry& entry : catalogue_of(txn, !engine_key.rights.empty()))
       add_virtual_table(own, session_, std::move(entry));

@@ -1,5 +1,6 @@
 // Writes tables and results into a file of SQLite. Their values are those that a statement would show, except for times.
 #include <algorithm>
+#include <cmath>
 #include <map>
 #include <set>
 
@@ -45,11 +46,29 @@ std::string declared_type(const FileColumn& column) {
   return name == names.end() ? "TEXT" : name->second;
 }
 
+/// A numeric column turns a larger double into an integer, which may have other digits than its decimal.
+bool fits_numeric_column(const Number& number) {
+  return number.is_short() && std::abs(number.to_double()) < exact_units_end;
+}
+
+/// Takes a value and its places. printf() would show the digits of the double rather than those of the decimal.
+void give_decimal_text(sqlite3_context* to, int, sqlite3_value** values) {
+  const int type = sqlite3_value_type(values[0]);
+  if (type != SQLITE_INTEGER && type != SQLITE_FLOAT) return sqlite3_result_value(to, values[0]);
+  try {
+    const Number number = type == SQLITE_INTEGER ? Number::of_integer(sqlite3_value_int64(values[0]))
+                                                 : Number::of_double(sqlite3_value_double(values[0]));
+    const std::string text = number.text(sqlite3_value_int(values[1])).value_or(fmt::to_string(number.real));
+    sqlite3_result_text64(to, text.data(), text.size(), SQLITE_TRANSIENT, SQLITE_UTF8);
+  } catch (const std::bad_alloc&) {
+    sqlite3_result_error_nomem(to);
+  }
+}
+
 /// Returns an expression that spells a number of the column with all its digits.
 std::string digits_of(const FileColumn& column, std::string_view value) {
-  if (column.type == "decimal") return std::string(value);
-  return fmt::format("iif(typeof({0}) IN ('integer', 'real'), printf('{1}', {0}), {0})", value,
-                     column.type == "unsigned" ? "%020d" : fmt::format("%.{}f", column.places()));
+  if (column.type != "unsigned") return fmt::format("decimal_text({}, {})", value, column.places());
+  return fmt::format("iif(typeof({0}) = 'integer', printf('%020d', {0}), {0})", value);
 }
 
 struct FileTable {
@@ -119,6 +138,7 @@ class FileOfSqlite final : public detail::SqliteFile {
           sqlite3_open_v2((path.starts_with('/') ? path : "./" + path).c_str(), &own, SQLITE_OPEN_READWRITE, nullptr);
       connection_.reset(own);
       check(code);
+      check(sqlite3_create_function(own, "decimal_text", 2, SQLITE_UTF8, nullptr, give_decimal_text, nullptr, nullptr));
       // The file gets its name only when it is complete, so it needs no journal.
       execute_text("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; BEGIN");
     });
@@ -158,8 +178,9 @@ class FileOfSqlite final : public detail::SqliteFile {
       for (std::size_t at = 0; at < table.columns.size(); ++at) {
         const Column& column = relation.columns[at];
         const std::int64_t units = column.integer_of(cells_[at].rank);
-        const bool is_long = column.kind == Column::Kind::decimal && !cells_[at].is_null &&
-                             (table.columns[at].holds_digits || !real_of_units(units, column.scale));
+        const bool is_long =
+            column.kind == Column::Kind::decimal && !cells_[at].is_null &&
+            !fits_numeric_column({units, detail::power_of_ten(column.scale), 0, Number::Form::fraction});
         values_.push_back(is_long ? Datum::of_text(texts_[at] = detail::decimal_text(units, column.scale))
                                   : column.show(cells_[at], texts_[at]));
       }
@@ -238,7 +259,7 @@ class FileOfSqlite final : public detail::SqliteFile {
       if (column.type == "time") respell_time(value, times_[at]);
       if (value.type != Datum::Type::text || column.holds_digits || !column.is_exact_number()) continue;
       const auto number = Number::of_text(value.bytes);
-      if (column.type == "unsigned" || (number && !number->is_short())) hold_digits(table, column);
+      if (column.type == "unsigned" || (number && !fits_numeric_column(*number))) hold_digits(table, column);
     }
     if (!table.insert) {
       std::vector<std::string> values;

@@ -58,6 +58,8 @@ struct Type {
   bool is_number() const { return kind >= Kind::integer && kind <= Kind::real; }
   bool is_text() const { return kind >= Kind::text && kind <= Kind::json; }
   bool is_stored_decimal() const { return kind == Kind::decimal && is_stored; }
+  /// Whether a result must have all its digits or be refused. Any other decimal may come from a double, as a parameter does.
+  bool is_exact_decimal() const { return kind == Kind::decimal && (is_stored || scale >= 0); }
   bool is_time() const;
   /// Returns the type without the traits that any function or operator loses.
   Type computed() const;

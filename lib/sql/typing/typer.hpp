@@ -44,7 +44,7 @@ class Typer {
     /// The calculation of a decimal in the statement's own result, until finish_result() knows whether to pack it.
     std::string steps = {};
     bool is_sorted = false;  ///< ORDER BY or GROUP BY names it
-    ResultForm form = {};
+    bool is_packed = false;  ///< see ResultForm
   };
   using Fields = std::vector<Field>;
   struct Source {
@@ -151,7 +151,11 @@ class Typer {
   void convert_to_number(Operand& operand, Kind wanted);
   /// Finishes the operand for a function of ours, which then gets all its digits.
   void pass_exactly(Operand& operand);
-  void convert_for_format(std::span<Operand> arguments);
+  /// Finishes an operand that SQLite will read as a text. `function` is flotilla_text or flotilla_json.
+  void spell(Operand& operand, std::string_view function = "flotilla_text");
+  /// Finishes the arguments that a function reads as texts, or puts into JSON.
+  void convert_arguments(const Expression& call, std::span<Operand> arguments);
+  void convert_for_format(const Expression& format, std::span<Operand> arguments);
 
   // typing_comparisons.cpp
   /// Takes the condition of ON or WHERE.

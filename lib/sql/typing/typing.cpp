@@ -19,12 +19,6 @@ bool is_same_type(const Type& one, const Type& other) {
          one.is_stored == other.is_stored && one.is_quoted == other.is_quoted && one.is_boolean == other.is_boolean;
 }
 
-bool is_sum_of_column(const syntax::Expression& expression) {
-  using enum syntax::Expression::Kind;
-  return expression.kind == call && expression.name == "sum" && expression.operands.size() == 1 &&
-         expression.operands[0].bare().kind == column;
-}
-
 /// Returns the type of a column of a compound SELECT.
 Type type_of_parts(const std::vector<Type>& parts) {
   Type all = Type::of_any(parts);
@@ -53,7 +47,10 @@ std::optional<TypedStatement> Typer::run(const syntax::Select& statement) {
   if (!is_stable_) return std::nullopt;
   if (!mistake_.empty()) refuse(mistake_);
   TypedStatement typed{rewrite_.text(), {}, {}};
-  for (const Field& result : results) typed.types.push_back(result.type.name()), typed.forms.push_back(result.form);
+  for (const Field& result : results) {
+    typed.types.push_back(result.type.name());
+    typed.forms.push_back({result.is_packed, result.type.kind == Kind::decimal ? result.type.scale : -1});
+  }
   typed.doubles = std::move(doubles_);
   for (const auto& [name, cell] : read_decimals_) typed.doubles.insert(cell);
   for (const auto& [name, notation] : notations_) typed.notations.push_back(notation);
@@ -93,15 +90,12 @@ Typer::Fields Typer::compound(const syntax::Select& whole, Scope& with, Common* 
     std::vector<Type> types;
     const bool may_pack = std::ranges::all_of(
         parts, [at](const Fields& part) { return !part[at].steps.empty() || part[at].type.kind == Kind::null; });
-    ResultForm& form = all[at].form;
     for (Fields& part : parts) {
       finish_result(part[at], may_pack);
-      form.is_packed = form.is_packed || part[at].form.is_packed;
-      form.may_round = form.may_round || part[at].form.may_round;
+      all[at].is_packed = all[at].is_packed || part[at].is_packed;
       types.push_back(part[at].type);
     }
     Type& type = all[at].type = type_of_parts(types);
-    form.scale = type.scale;
     const bool compares = removes_duplicates || !whole.order.empty();
     if (compares && type.is_quoted && type.spelling.empty()) {
       for (const Fields& part : parts) {
@@ -147,7 +141,7 @@ void Typer::order_compound(const syntax::OrderTerm& term, const std::vector<Fiel
     }
     Operand operand{all[at].type, sorted.span};
     if (!has_collation) collate(operand, true);
-    if (has_collation && all[at].form.is_packed) rewrite_.wrap(term.expression.span, "(", packed_collation);
+    if (has_collation && all[at].is_packed) rewrite_.wrap(term.expression.span, "(", packed_collation);
     return;
   }
 }
@@ -320,7 +314,7 @@ void Typer::add_results(const syntax::Core& own, Scope& scope) {
                                    ? named->name
                                    : detail::in_lowercase(rewrite_.source(result.expression->span));
       Operand operand = open(*result.expression, scope);
-      if (depth_ > 1 || !operand.type.is_stored_decimal()) finish(operand);
+      if (depth_ > 1 || !operand.type.is_exact_decimal()) finish(operand);
       results.push_back({.name = result.name.value_or(name),
                          .type = operand.type,
                          .expression = &*result.expression,
@@ -341,9 +335,8 @@ void Typer::add_results(const syntax::Core& own, Scope& scope) {
 
 void Typer::finish_result(Field& result, bool may_pack) {
   if (result.steps.empty() && !(result.type.is_column && result.type.is_stored_decimal())) return;
-  result.form = {.is_packed = may_pack, .scale = result.type.scale};
+  result.is_packed = may_pack;
   if (result.steps.empty()) {
-    result.form.stored_name = result.type.column->name;
     if (!may_pack) keep_double(result.type);
     if (result.expression != nullptr) read_decimals_.erase(&result.expression->bare());
     return;
@@ -351,7 +344,6 @@ void Typer::finish_result(Field& result, bool may_pack) {
   Operand operand{result.type, result.expression->span, std::exchange(result.steps, {})};
   finish(operand, may_pack ? formula::packed : formula::exact);
   if (may_pack) rewrite_.wrap(operand.span, "(", packed_collation);
-  result.form.may_round = !is_sum_of_column(result.expression->bare());
 }
 
 void Typer::keep_double(const Type& type) {
@@ -405,7 +397,7 @@ Type Typer::sort_term(const Expression& term, Scope& scope, bool is_order, bool 
       return rewrite_.wrap(term.span, "(", packed_collation), meant->type;
   }
   Operand operand = named != nullptr ? Operand{named->type, term.span} : open(term, scope);
-  const bool packs = !operand.steps.empty() && operand.type.is_stored_decimal();
+  const bool packs = !operand.steps.empty() && operand.type.is_exact_decimal();
   finish(operand, formula::packed);
   if (packs) rewrite_.wrap(term.span, "(", packed_collation);
   collate(operand, is_order, named);

@@ -37,7 +37,7 @@ Typer::Operand Typer::call(const Expression& expression, Scope& scope) {
   if (count == 1 && is_among(name, "sum avg total")) return sum(expression, std::move(arguments[0]));
   if ((count == 1 && is_among(name, "abs round")) || (count == 2 && is_among(name, "round mod")))
     return rounding(expression, arguments);
-  if (count > 1 && is_among(name, "printf format")) convert_for_format(arguments);
+  convert_arguments(expression, arguments);
   const bool is_real = is_among(name, real_functions);
   const bool is_whole = count == 1 && is_among(name, "ceil ceiling floor trunc");
   for (Operand& argument : arguments) {
@@ -61,7 +61,9 @@ Typer::Operand Typer::call(const Expression& expression, Scope& scope) {
     const Type part = count == 2 ? json_part(arguments[0], arguments[1]) : arguments[0].type.any_part();
     return {part.kind == Kind::json ? part.any_part() : part};  // an array or an object is no text there
   }
-  if (name.starts_with("json")) return {name == "json" ? arguments[0].type.computed() : Type()};
+  if (const Type& from = arguments[0].type; name == "json")
+    return {from.is_number() || from.kind == Kind::blob ? Type{Kind::text} : from.computed()};
+  if (name.starts_with("json")) return {};
 
   // The others return one of their arguments.
   std::vector<Type> choices;

@@ -7,6 +7,23 @@
 #include "sql/typing/typer.hpp"
 
 namespace flotilla::sql {
+namespace {
+
+/// These read all their arguments as texts.
+constexpr std::string_view text_readers =
+    "concat concat_ws glob group_concat hex instr length like lower ltrim octet_length replace rtrim soundex "
+    "string_agg "
+    "trim unhex unicode unistr upper";
+
+/// Whether the function puts this argument into JSON as a value.
+bool is_json_value(std::string_view function, std::size_t position) {
+  if (!function.starts_with("json")) return false;
+  const std::string_view verb = function.substr(function.find('_') + 1);
+  return is_among(verb, "array group_array quote") || (is_among(verb, "object group_object") && position % 2 == 1) ||
+         (is_among(verb, "array_insert insert replace set") && position > 0 && position % 2 == 0);
+}
+
+}  // namespace
 
 void Typer::require_number(Operand& operand) {
   decode_json(operand);
@@ -46,6 +63,37 @@ void Typer::convert_to_number(Operand& operand, Kind wanted) {
   wrap(operand, wanted == Kind::real ? "flotilla_real(" : "flotilla_numeric(");
 }
 
+void Typer::spell(Operand& operand, std::string_view function) {
+  const Type type = operand.type;
+  if (type.is_quoted && !type.spelling.empty()) return finish(operand);
+  if (type.is_exact_decimal()) {
+    pass_exactly(operand);
+    return wrap(operand, fmt::format("{}(", function), fmt::format(", {})", type.scale));
+  }
+  finish(operand);
+  const bool may_be_double =
+      type.kind == Kind::unknown || type.kind == Kind::opaque || (type.is_number() && type.kind >= Kind::number);
+  if (may_be_double) wrap(operand, fmt::format("{}(", function));
+}
+
+void Typer::convert_arguments(const Expression& call, std::span<Operand> arguments) {
+  const std::string& name = call.name;
+  if (arguments.empty()) return;
+  if (is_among(name, "format printf")) return convert_for_format(call.operands[0].bare(), arguments);
+  if (name == "quote" && arguments[0].type.is_exact_decimal() && !arguments[0].type.is_quoted) {
+    rewrite_.replace(call.token, "ifnull");  // a number needs no quotes
+    return spell(arguments[0]), wrap(arguments[0], "", ", 'NULL'");
+  }
+  for (std::size_t at = 0; at < arguments.size(); ++at) {
+    if (is_json_value(name, at)) {
+      spell(arguments[at], "flotilla_json");
+    } else if (is_among(name, text_readers) || (at == 0 && is_among(name, "substr substring")) ||
+               (name.starts_with("json") && arguments[at].type.is_number())) {
+      spell(arguments[at]);
+    }
+  }
+}
+
 Type Typer::cast(const Expression& expression, Scope& scope) {
   const auto has = [&](auto... words) { return ((expression.name.find(words) != std::string::npos) || ...); };
   // These are SQLite's rules for the affinity of a type's name.
@@ -71,7 +119,7 @@ Type Typer::cast(const Expression& expression, Scope& scope) {
   if (wanted == Kind::number && is_ours && has("uuid", "json"))
     note(fmt::format("SQLite has no type {1}, so CAST({0} AS {1}) would give a number. Write {0} without the CAST",
                      source_of(from), expression.name));
-  type.is_number() ? convert_to_number(from, wanted) : finish(from);
+  type.is_number() ? convert_to_number(from, wanted) : spell(from);
   if (wanted == Kind::number && from.type.kind == Kind::decimal) type = from.type.computed();
   // The type's last tokens may be such as `(10, 2)`. With only one number, it has no places.
   if (const std::size_t close = expression.span.last - 1;
@@ -89,31 +137,38 @@ Type Typer::cast(const Expression& expression, Scope& scope) {
   return type;
 }
 
-/// SQLite's versions differ in how %.2f rounds a half, so a decimal is rounded before. %d would clamp a large integer.
-void Typer::convert_for_format(std::span<Operand> arguments) {
-  if (!arguments[0].type.literal) return;
-  const std::string_view format = *arguments[0].type.literal;
+/// Converts each argument of printf() for its place in the format. That is known only if the format is a literal.
+void Typer::convert_for_format(const Expression& format, std::span<Operand> arguments) {
+  const bool is_known = format.kind == Expression::Kind::literal && tokens_[format.token].kind == Token::Kind::text;
+  std::string text = is_known ? tokens_[format.token].text : "";
   std::size_t next = 1;
-  for (std::size_t at = 0; (at = format.find('%', at)) != std::string_view::npos && next < arguments.size(); ++at) {
+  for (std::size_t at = 0; (at = text.find('%', at)) != std::string::npos && next < arguments.size(); ++at) {
     const std::size_t begin = at + 1;
-    at = format.find_first_not_of("-+ #!,.0123456789l", begin);
-    if (at == std::string_view::npos || format[at] == '*') return;
-    if (format[at] == '%') continue;
+    at = text.find_first_not_of("-+ #!,.0123456789l*", begin);
+    if (at == std::string::npos) break;
+    const std::string options = text.substr(begin, at - begin);
+    const std::string conversion(1, text[at]);
+    const auto stars = static_cast<std::size_t>(std::ranges::count(options, '*'));  // each takes an argument
+    next += stars;
+    if (is_among(conversion, "% n") || next >= arguments.size()) continue;
     Operand& argument = arguments[next++];
-    const std::string_view conversion = format.substr(at, 1);
-    if (is_among(conversion, "d i u x X o")) convert_to_number(argument, Kind::integer);
-    if (is_among(conversion, "f e E g G")) decode_json(argument);
-    if (is_among(conversion, "f e E g G") && !argument.type.is_number()) convert_to_number(argument, Kind::real);
-    const std::string_view options = format.substr(begin, at - begin);
-    unsigned places = 6;
-    if (const std::size_t point = options.find('.');
-        format[at] != 'f' ||
-        (point != std::string_view::npos && !detail::integer_of(options.substr(point + 1), places)))
-      continue;
-    if (argument.type.kind != Kind::decimal && argument.type.kind != Kind::quotient) continue;
-    rewrite_.wrap(argument.span, "", fmt::format(", {}", places));
-    begin_formula(argument);
-    argument.steps += {formula::operand, formula::round};
+    if (is_among(conversion, "d i u x X o")) {
+      convert_to_number(argument, Kind::integer);
+    } else if (conversion == "f" && stars == 0 && argument.type.kind != Kind::real) {
+      require_number(argument), pass_exactly(argument);
+      wrap(argument, "flotilla_fixed(", fmt::format(", '{}')", options));
+      text.replace(begin, at + 1 - begin, "s");
+      at = begin;
+      rewrite_.replace(format.token, in_sql_quotes(text, '\''));
+    } else if (is_among(conversion, "f e E g G")) {
+      convert_to_number(argument, Kind::real);
+    } else {
+      spell(argument);
+    }
+  }
+  // The digits of a decimal suit every conversion.
+  for (Operand& argument : is_known ? std::span<Operand>() : arguments) {
+    if (argument.type.is_exact_decimal()) spell(argument);
   }
 }
 

@@ -76,7 +76,7 @@ Typer::Operand Typer::value(const Expression& expression, Scope& scope) {
 
 void Typer::finish(Operand& operand, formula::Outcome wanted) {
   if (operand.steps.empty()) return;
-  const bool is_exact = operand.type.is_stored_decimal();
+  const bool is_exact = operand.type.is_exact_decimal();
   const formula::Outcome outcome = wanted == formula::fraction || is_exact ? wanted
                                    : operand.type.kind == Kind::u64        ? formula::large
                                                                            : formula::nearest;
@@ -120,7 +120,10 @@ Typer::Operand Typer::open_by_kind(const Expression& expression, Scope& scope) {
     return inner;
   }
   Operand last;
-  for (const Expression& operand : expression.operands) last = value(operand, scope);
+  for (const Expression& operand : expression.operands) {
+    last = open(operand, scope);
+    is_among(expression.name, "like glob") ? spell(last) : finish(last);
+  }
   if (expression.select) {
     const std::size_t collations_before = added_collations_;
     const Fields results = select(*expression.select, &scope);
@@ -218,8 +221,8 @@ Typer::Operand Typer::binary(const Expression& expression, Scope& scope) {
   Operand left = open(expression.operands[0], scope);
   Operand right = open(expression.operands[1], scope);
   if (is_among(sign, "+ - * / %")) return arithmetic(std::move(left), std::move(right), expression.token, sign[0]);
+  if (sign == "||") return spell(left), spell(right), Operand{{Kind::text}};
   finish(left), finish(right);
-  if (sign == "||") return {{Kind::text}};
   if (sign == "->>") return {json_part(left, right)};
   if (sign == "->") {
     const Type part = json_part(left, right);

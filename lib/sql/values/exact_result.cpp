@@ -1,5 +1,6 @@
 #include "sql/values/exact_result.hpp"
 
+#include <cmath>
 #include <cstring>
 
 #include <fmt/format.h>
@@ -20,6 +21,11 @@ std::string pack_as(PackedTag tag, const T& value) {
 template <class T>
 bool unpack_as(PackedTag tag, std::string_view bytes, T& value) {
   return bytes.size() == 1 + sizeof value && bytes[0] == tag && std::memcpy(&value, &bytes[1], sizeof value) != nullptr;
+}
+
+/// The zeros at the end of a large decimal count as digits here, because its double may be another integer.
+ResultValue of_short_decimal(double real, int scale) {
+  return {Datum::of_real(real), std::abs(real) < exact_units_end ? std::nullopt : Number::of_double(real).text(scale)};
 }
 
 }  // namespace
@@ -46,8 +52,10 @@ int compare_packed(std::string_view left, std::string_view right) {
 }
 
 ResultValue result_value(const Datum& given, const ResultForm& form) {
+  if (given.type == Datum::Type::real && (form.is_packed || form.scale >= 0))
+    return of_short_decimal(given.real, form.scale);
   if (!form.is_packed || given.type < Datum::Type::text) return {given};
-  if (double real = 0; unpack_as(packed_double, given.bytes, real)) return {Datum::of_real(real)};
+  if (double real = 0; unpack_as(packed_double, given.bytes, real)) return of_short_decimal(real, form.scale);
   const auto number = unpacked(given.bytes);
   if (!number) throw std::logic_error("a decimal of the result is not packed");
   if (number->is_int64()) return {Datum::of_integer(static_cast<std::int64_t>(number->numerator))};

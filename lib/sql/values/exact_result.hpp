@@ -14,10 +14,7 @@ namespace flotilla::sql {
 /// What a receiver must know about a column of the result.
 struct ResultForm {
   bool is_packed = false;  ///< its texts and blobs are packed numbers
-  /// A caller that expects a double may get the nearest one. That is false for a stored decimal and for its sum.
-  bool may_round = false;
-  int scale = -1;
-  std::string stored_name = "NAME";  ///< for messages; that of the stored column, if it is one
+  int scale = -1;          ///< the places of a decimal; -1 if they are not known, or if it is none
 };
 
 struct ResultValue {

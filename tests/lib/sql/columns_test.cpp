@@ -111,15 +111,16 @@ TEST_CASE_FIXTURE(Shop, "sql: a decimal with more digits than a double has is ne
     orders(write).put(6, {.total = Money::from_units(100'000'000'000'000'000)});
   }));
   txn = bench.read();
-  check_refused(txn, {{"SELECT total FROM orders", "total_units"},
-                      {"SELECT key FROM orders WHERE total = 1234567890123456.78", "quotes"},
-                      {"SELECT sum(total) FROM orders WHERE key IN (1, 6)", "_units"}});
-  check_rows(txn, {{"SELECT total_units FROM orders WHERE total = '1234567890123456.78'", "[123456789012345678]"},
+  check_refused(txn, {{"SELECT max(total) FROM orders", "total_units"},
+                      {"SELECT key FROM orders WHERE total = 1234567890123456.78", "quotes"}});
+  check_rows(txn, {{"SELECT total FROM orders WHERE key > 3", "[0.0],['1234567890123456.78'],['1000000000000000.00']"},
+                   {"SELECT sum(total) FROM orders WHERE key IN (1, 6)", "['1000000000000000.10']"},
+                   {"SELECT total_units FROM orders WHERE total = '1234567890123456.78'", "[123456789012345678]"},
                    {"SELECT sum(total_units) FROM orders WHERE key IN (1, 6)", "[100000000000000010]"}});
   const std::string product = "SELECT sum(total * 3) FROM orders WHERE key IN (1, 5)";
   CHECK(sql::select<Money>(txn, product) == std::vector{Money::from_units(370'370'367'037'037'064)});
   CHECK(sql::select<double>(txn, product) == std::vector{3'703'703'670'370'370.64});
-  CHECK(sql::run(txn, product).value().rows[0][0] == sql::Value(3'703'703'670'370'370.64));
+  CHECK(sql::run(txn, product).value().rows[0][0] == sql::Value("3703703670370370.64"));
   CHECK_SAYS(sql::select<std::int64_t>(txn, "SELECT total * 10 FROM orders WHERE key = 5"), "cannot hold");
   CHECK(sql::select<std::int64_t>(txn, "SELECT total * 100 FROM orders WHERE key = 5") ==
         std::vector<std::int64_t>{123'456'789'012'345'678});

@@ -124,14 +124,24 @@ class Results(LedgerCase):
         with contextlib.closing(sqlite3.connect(self.files / 'bytes.sqlite')) as file:
             self.assertEqual(file.execute('SELECT * FROM result').fetchall(), [(b'\xff',)])
 
-    def test_a_long_sum_leaves_exactly_or_as_the_nearest_double(self) -> None:
+    def test_a_long_sum_leaves_exactly(self) -> None:
         self.fill([{'price': '123456789012.30', 'rate': '1.0001'}], ['lines'])
         statement = 'SELECT sum(price * rate) s FROM lines'
         self.assertEqual(self.verb('sql', '--format', 'jsonl', statement), '{"s":"123469134691.201230"}\n')
-        self.assertEqual(self.verb('sql', statement), '               s\n123469134691.201\n')
+        self.assertEqual(self.verb('sql', statement), 's\n123469134691.201230\n')
         self.verb('export', '--sql', statement, self.files / 'sum.sqlite')
         with contextlib.closing(sqlite3.connect(self.files / 'sum.sqlite')) as file:
             self.assertEqual(file.execute('SELECT s FROM result').fetchall(), [('123469134691.201230',)])
+
+    def test_a_sqlite_file_has_the_digits_of_a_decimal_and_not_those_of_its_double(self) -> None:
+        self.fill([{'price': '0.10', 'rate': '891485872086.9100'},
+                   {'price': '90000000000000100.00', 'rate': '922337203685477.5807'}], ['lines'])
+        self.verb('export', 'lines', self.files / 'table.sqlite')
+        self.verb('export', '--sql', 'SELECT price, rate FROM lines', self.files / 'result.sqlite')
+        for name, table in ('table', 'lines'), ('result', 'result'):
+            with contextlib.closing(sqlite3.connect(self.files / f'{name}.sqlite')) as file:
+                self.assertEqual(file.execute(f'SELECT price, rate FROM {table}').fetchall(),
+                                 [('0.10', '891485872086.9100'), ('90000000000000100.00', '922337203685477.5807')])
 
     def test_a_list_of_words_keeps_the_word_that_is_its_heading(self) -> None:
         self.verb('import', 'words', '-', given='key\napple\nkey\n')

@@ -42,14 +42,14 @@ class Types(LedgerCase):
         for expression, right in {
                 'round((price - rebate) * rate, 2)': '8.08 0.51', 'round(-(price - rebate) * rate, 2)': '-8.08 -0.51',
                 "printf('%.2f', (price - rebate) * rate)": '8.08 0.51', 'round((price - rebate) / 10, 2)': '8.08 0.51',
-                'abs(rebate - price)': '80.75 5.05', 'price % 0.1': '0.0 0.05', 'mod(price, 2)': '1.0 0.05',
+                'abs(rebate - price)': '80.75 5.05', 'price % 0.1': '0.00 0.05', 'mod(price, 2)': '1.00 0.05',
                 'CAST((price - 100) * 100 AS INTEGER)': '-1500 5', 'coalesce(refund, 5) / 2': '2.5 2.5',
-                'coalesce(refund, 0) + 1': '1 1', 'price / 0': 'None None', 'price + refund': 'None None',
-                'quantity / 2': '0 0', 'price * 0.000001': '0.000085 0.00010005',
-                ' + '.join(['rate'] * 900): '90.0 90.0'}.items():
+                'coalesce(refund, 0) + 1': '1.00 1.00', 'price / 0': 'None None', 'price + refund': 'None None',
+                'quantity / 2': '0 0', 'price * 0.000001': '0.00008500 0.00010005',
+                ' + '.join(['rate'] * 900): '90.0000 90.0000'}.items():
             self.check(f'SELECT {expression} FROM @ ORDER BY key', right)
         self.check('SELECT price * ? FROM @ ORDER BY key', '101.15 119.0595', 1.19)
-        self.check('SELECT round(avg(price), 2), sum(DISTINCT rate * 3), total(rate + 0.2) FROM @', '92.53,0.3,0.6')
+        self.check('SELECT round(avg(price), 2), sum(DISTINCT rate * 3), total(rate + 0.2) FROM @', '92.53,0.3000,0.6')
         self.check('SELECT "price - rebate" FROM (SELECT price - rebate FROM @) ORDER BY 1', '5.05 80.75')
         self.check('SELECT price - rebate FROM @ UNION SELECT 5.05 ORDER BY price - rebate', '5.05 80.75')
         self.check('WITH RECURSIVE t(n, due) AS (SELECT 0, 0 UNION ALL SELECT n + 1, due + rate FROM t, @ '
@@ -75,18 +75,18 @@ class Types(LedgerCase):
         more, less = '123469134691.241235', '123469134691.241234'  # they have the same double
         self.check(f'SELECT sum({charge}), -sum({charge}) FROM @', '246938269382.482469,-246938269382.482469')
         for order in 'charge', '1', charge, '1 COLLATE BINARY', '(charge) COLLATE NOCASE', '-charge DESC':
-            self.check(f'SELECT {charge} AS charge FROM @ ORDER BY {order}', f'0.0 0.0 {less} {more}')
+            self.check(f'SELECT {charge} AS charge FROM @ ORDER BY {order}', f'0.000000 0.000000 {less} {more}')
         self.check(f'SELECT key FROM @ ORDER BY {charge} DESC, key DESC', '1 2 4 3')
         self.check(f'SELECT {charge} AS c, count(*) FROM @ GROUP BY c HAVING c > 0 ORDER BY 1', f'{less},1 {more},1')
         self.check(f'SELECT {charge} AS c FROM @ WHERE c - price = 12345678.901234', less)
-        self.check(f"SELECT DISTINCT {charge} AS c FROM @ WHERE printf('%.0f', c) < '1'", '0.0')
+        self.check(f"SELECT DISTINCT {charge} AS c FROM @ WHERE printf('%.0f', c) < '1'", '0.000000')
         # These texts look like packed numbers, which are in the other order.
         self.check(f"SELECT {charge} AS c FROM @ WHERE printf('%.0s', round(c)) || ? < ?", '',
                    '\2baaaaaaa', '\2abaaaaaa')
-        self.check('SELECT DISTINCT coalesce(refund, 0) + 1 FROM @ WHERE key > 2', '1.0')
+        self.check('SELECT DISTINCT coalesce(refund, 0) + 1 FROM @ WHERE key > 2', '1.00')
         for order in '1', '1 COLLATE BINARY':
             self.check(f'SELECT NULL UNION SELECT {charge} FROM @ UNION SELECT -{charge} FROM @ WHERE key = 2 '
-                       f'ORDER BY {order}', f'None -{less} 0.0 {less} {more}')
+                       f'ORDER BY {order}', f'None -{less} 0.000000 {less} {more}')
         # These would need the decimal as a double.
         self.refused('SELECT charge - price FROM (SELECT price, price * rate AS charge FROM @)', r'round\(')
         self.refused("SELECT price * rate FROM @ UNION ALL SELECT 'none'", r'round\(')
@@ -96,11 +96,13 @@ class Types(LedgerCase):
     def test_a_long_stored_decimal_is_refused_only_where_a_double_must_hold_it(self) -> None:
         self.fill([{'rebate': '1234567890123456.78', 'extra': part('a', '1234567890123456.78')}, {'rebate': '0.10'}])
         self.check('SELECT round(sum(rebate) / 1000, 2), round(avg(rebate)) FROM @',
-                   '1234567890123.46,617283945061728.0')
+                   '1234567890123.46,617283945061728')
         self.check("SELECT rebate - 1234567890123456, round(rebate, 1), CAST(rebate AS REAL) > 1e15, extra->>'price' "
                    'FROM @ WHERE key = 1', '0.78,1234567890123456.8,1,1234567890123456.78')
         self.assertIsInstance(self.result("SELECT extra->>'price' FROM lines")['rows'][0][0], str)
-        for statement in ('SELECT * FROM @', 'SELECT sum(rebate) FROM @', 'SELECT count(*), max(rebate) FROM @',
+        self.assertEqual(self.result('SELECT rebate, sum(rebate) OVER () FROM lines')['rows'][0],
+                         ['1234567890123456.78', '1234567890123456.88'])
+        for statement in ('SELECT count(*), max(rebate) FROM @',
                           'SELECT rebate + 0 FROM @ WHERE -rebate < 0', 'SELECT count(DISTINCT rebate) FROM @',
                           'SELECT sum(DISTINCT rebate) > 0 FROM @', 'SELECT count(*) FROM (SELECT DISTINCT * FROM @)',
                           'SELECT count(x) FROM @ LEFT JOIN (SELECT 0.1 AS rebate, 1 AS x) USING (rebate)'):
@@ -111,11 +113,44 @@ class Types(LedgerCase):
                           'SELECT DISTINCT rebate FROM lines', 'SELECT rebate FROM lines UNION SELECT 1'):
             self.assertIn('rebate_units', self.verb('sql', '--format', 'csv', statement, status=1))
 
+    def test_a_decimal_keeps_its_digits_and_its_scale_in_results_texts_and_json(self) -> None:
+        rates = '12.5000', '8914858720.8691', '-0.0001', '0.0000', '922337203685477.5807'
+        self.fill({'rate': rate, 'note': rate} for rate in rates)
+        for expression, form in {
+                'rate': '#', 'rate + 0': '#', 'CAST(rate AS TEXT)': '#', "'$' || rate": '$#', 'quote(rate)': '#',
+                'group_concat(rate) OVER (PARTITION BY key)': '#', "replace(rate, 'x', '')": '#', 'substr(rate, 1)': '#',
+                "printf('%s|%.4f|%f', rate, rate, rate)": '#|#|#00', "printf('%' || 's', rate)": '#',
+                'json_array(rate, rate * 1.0)': '[#,#0]', 'json_object(rate, rate)': '{"#":#}', 'json_quote(rate)': '#',
+                "json_set('{}', '$.a', rate)": '{"a":#}', 'json_group_array(rate) OVER (PARTITION BY key)': '[#]',
+                'json(rate)': '#'}.items():
+            self.check(f'SELECT {expression} FROM @ ORDER BY key', ' '.join(form.replace('#', rate) for rate in rates))
+        self.check('SELECT sum(rate LIKE note), sum(rate GLOB note), sum(length(rate) = length(note)) FROM @', '5,5,5')
+        self.check("SELECT json_group_object(key, rate), json_array(sum(rate), min(refund)), quote(min(refund)), "
+                   "coalesce(min(refund), 0) || '' FROM @ WHERE key = 1", '{"1":12.5000},[12.5000,null],NULL,0.00')
+        self.keys('note = 8914858720.8691', '2')
+        self.assertEqual(self.result('SELECT json(rate) FROM lines')['types'], ['text'])
+        self.check("SELECT printf('%,.2f|%+08.1f|%-6.0f|%6.1f|%.1f|%*s', -1234567.125, 2.25, 2.5, -0.04, NULL, 5, 1.50)",
+                   '-1,234,567.13|+00002.3|3     |   0.0|0.0| 1.50')
+
+    def test_a_double_is_spelled_with_the_digits_that_identify_it(self) -> None:
+        self.fill({'weight': weight} for weight in (8914858720.8691, 0.1 + 0.2, 1e20, 3))
+        right = '8914858720.8691 0.30000000000000004 1.0e+20 3.0'
+        for expression in "weight || ''", 'json_quote(weight)', "json_quote(json_array(weight)->>0)":
+            self.check(f'SELECT {expression} FROM @ ORDER BY key', right)
+        self.check("SELECT json_array(json_extract('[[1]]', '$[0]'), json_extract('[\"a\"]', '$[0]'))", '[[1],"a"]')
+        self.check("SELECT json_group_array(value) FROM json_each('[{}, 0.5, \"[]\", null]')", '[{},0.5,"[]",null]')
+
+    def test_a_decimal_that_no_double_equals_is_a_string(self) -> None:
+        self.fill([{'rebate': '90000000000000100.00'}])
+        self.assertEqual(self.result(f'SELECT rebate, max(rebate), {2**53 + 1} * 0.01 FROM lines')['rows'],
+                         [['90000000000000100.00', '90000000000000100.00', '90071992547409.93']])
+        self.refused(f'SELECT max({2**53 + 1} * 0.01)', 'more than 15 digits')
+
     def test_a_number_or_a_time_keeps_its_value_after_a_single_arrow(self) -> None:
         self.fill([{'extra': part('a', '9.00', hash=str(LARGE))}, {'extra': part('b', '100.10', hash=1)}, {}])
         self.check("SELECT sum(extra->'price'), sum(coalesce(extra->'price', 1) * 2), max(extra->'price'), "
                    "sum(extra->'hash'), max(date(extra->'at')), max(printf('%.1f', extra->'price')) FROM @",
-                   f'109.1,220.2,"100.10",{LARGE + 1},2026-01-31,9.0')
+                   f'109.10,220.20,"100.10",{LARGE + 1},2026-01-31,9.0')
         self.check("SELECT extra->'price' FROM @ ORDER BY 1", 'None "9.00" "100.10"')
         for condition in ("extra->'price' > 100", "CAST(extra->'price' AS NUMERIC) > 100", "extra->'price' = '100.10'",
                           "extra->'price' = '\"100.10\"'", "extra->'hash' = '1'",
@@ -238,7 +273,7 @@ class Types(LedgerCase):
     def test_a_scan_has_no_tolerance(self) -> None:
         self.fill([{'price': '0.30', 'rebate': '0.10', 'refund': '0.20', 'rate': '0.0700', 'weight': 0.1},
                    {'price': '0.30', 'rebate': '0.15', 'refund': '0.15', 'rate': '0.0500', 'weight': 0.15}])
-        self.check('SELECT count(*), sum(price) FROM @ WHERE price IN (SELECT rebate + refund FROM @)', '2,0.6')
+        self.check('SELECT count(*), sum(price) FROM @ WHERE price IN (SELECT rebate + refund FROM @)', '2,0.60')
         self.keys('price = 0.1 + 0.2', '1 2')
         self.keys('rate BETWEEN .06 - 0.01 AND .06 + 0.01', '1 2')
         self.keys('price = ?', '', 0.1 + 0.2)
@@ -248,7 +283,7 @@ class Types(LedgerCase):
         self.fill({'weight': weight} for weight in (1e100, 1, -1e100, 0.5))
         self.check('SELECT sum(weight), avg(weight), total(-weight) FROM @', '1.5,0.375,-1.5')
         self.check('SELECT sum(weight) OVER (ORDER BY key ROWS 2 PRECEDING) FROM @ LIMIT 1 OFFSET 2', '1.0')
-        self.check('SELECT round(CAST(2.675 AS REAL), 2), round(CAST(1.005 AS REAL), 2), round(-2.5)', '2.68,1.01,-3.0')
+        self.check('SELECT round(CAST(2.675 AS REAL), 2), round(CAST(1.005 AS REAL), 2), round(-2.5)', '2.68,1.01,-3')
 
     def test_values_in_containers_keep_their_types_and_their_spelling(self) -> None:
         self.fill([{'parts': [part('pen', '9.00'), part('cap', '0.20', at='2026-01-31T10:30:00.5Z', state='paid'),
@@ -264,7 +299,7 @@ class Types(LedgerCase):
         self.check(f"SELECT max(p.value->>'price'), max(p.value->>'at'), max(p.value->>'wait') {each}",
                    '250.00,2026-01-31T10:30:00.5Z,60')
         self.check(f"SELECT p.value->>'price' {each} ORDER BY 1", '0.20 9.00 250.00')
-        self.check("SELECT sum(extra->>'price') FROM @ WHERE extra->>'price' > 0", '0.3')
+        self.check("SELECT sum(extra->>'price') FROM @ WHERE extra->>'price' > 0", '0.30')
         self.check("SELECT key FROM @ ORDER BY coalesce(json_extract(extra, '$.price'), 0)", '3 4 1 2')
         self.keys("parts->>'$[2].price' > parts->0->>'price'", '1')
         self.refused('SELECT key FROM @ WHERE extra->>? > 0', 'CAST', 'price')
@@ -313,8 +348,8 @@ class Types(LedgerCase):
         self.fill([{'refund': '2.00', 'weight': 'NaN'}, {'sent': '2026-01-01T00:00:00Z', 'weight': 2},
                    {'refund': '1.00', 'weight': 1}])
         for statement, right, plan in [
-                ('SELECT min(price) FROM @', '0.0', 'by_price'),
-                ('SELECT min(refund) FROM @', '1.0', 'by_refund'),
+                ('SELECT min(price) FROM @', '0.00', 'by_price'),
+                ('SELECT min(refund) FROM @', '1.00', 'by_refund'),
                 ('SELECT min(weight) FROM @ t WHERE t.gift <> 1 OR key > 9', '1.0', 'by_weight'),
                 ('SELECT max(sent) FROM @', '2026-01-01T00:00:00Z', 'by_sent'),
                 ('SELECT key FROM @ WHERE refund IS NULL', '2', 'search by index by_refund'),
@@ -343,7 +378,7 @@ class Types(LedgerCase):
                 ((3, 45), "SELECT json(jsonb_set(jsonb('[1]'), '$[0]', jsonb_array(2)))", '[[2]]'),
                 ((3, 45), "SELECT jsonb_extract(parts, '$[0].price') < jsonb_extract(parts, '$[1].price') FROM @", '1'),
                 ((3, 46), "SELECT strftime('%G-%V', day) FROM @", '2026-05'),
-                ((3, 51), "SELECT sum(p.value->>'price') FROM @, jsonb_each(parts) p", '19.0'),
+                ((3, 51), "SELECT sum(p.value->>'price') FROM @, jsonb_each(parts) p", '19.00'),
                 ((3, 53), "SELECT json_array_insert('[1]', '$[0]', 2)", '[2,1]'),
                 ((3, 54), "SELECT date('2026-02-10', 'end of month'), date(day, 'weekday ' || -1) FROM @",
                  '2026-02-28,2026-01-26')]:
