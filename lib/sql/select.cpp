@@ -61,7 +61,7 @@ bool write_ranked(const Column& field, const Datum& value, ValueWriter& out) {
 bool write_field(const Column& field, const Datum& value, ValueWriter& out) {
   if (value.type == Datum::Type::null) return out.nothing(), field.is_optional;
   if (field.has_rank()) return write_ranked(field, value, out);
-  if (field.kind == Column::Kind::text) return out.text(value.bytes), !value.is_number();
+  if (field.kind == Column::Kind::text || field.type.is_blob) return out.text(value.bytes), !value.is_number();
   std::string bytes;
   if (!field.read_bytes(value, bytes)) return false;
   if (field.kind == Column::Kind::json) {

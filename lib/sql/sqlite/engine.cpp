@@ -110,6 +110,7 @@ class Engine {
     add_number_functions(own, session_);
     add_conversion_functions(own, session_);
     add_spelling_functions(own, session_);
+    add_blob_functions(own, session_);
     add_text_functions(own, session_);
     for (CatalogueEntry& entry : catalogue_of(txn, !engine_key.rights.empty()))
       add_virtual_table(own, session_, std::move(entry));

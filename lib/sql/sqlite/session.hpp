@@ -64,6 +64,7 @@ void add_collation(sqlite3* connection, Session& session, const std::shared_ptr<
 void add_number_functions(sqlite3* connection, Session& session);
 void add_conversion_functions(sqlite3* connection, Session& session);
 void add_spelling_functions(sqlite3* connection, Session& session);
+void add_blob_functions(sqlite3* connection, Session& session);
 void add_text_functions(sqlite3* connection, Session& session);
 /// Whether strftime() takes this format and this modifier. SQLite itself is asked, because its versions keep adding some.
 bool formats_time(Session& session, std::string_view format, std::string_view modifier);

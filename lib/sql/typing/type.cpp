@@ -116,7 +116,8 @@ Type type_within(const SharedPlace& outer, const TypeTree& declared) {
   } else if (scalar.kind() == encoding::Scalar::Kind::time) {
     type.spelling += " in JSON";
   }
-  type.is_unread = scalar.kind() == encoding::Scalar::Kind::integer && scalar.bits() == 64;
+  type.is_unread =
+      type.kind == TypeKind::blob || (scalar.kind() == encoding::Scalar::Kind::integer && scalar.bits() == 64);
   return type;
 }
 
@@ -200,6 +201,7 @@ Type Type::as_column() const {
 std::string Type::name() const {
   if (is_boolean) return "boolean";
   if (tick != 0) return "any";
+  if (kind == Kind::blob && is_unread) return "json";
   if (kind == Kind::decimal)
     return (scale < 0 ? "decimal" : fmt::format("decimal({})", scale)) + (is_quoted ? " string" : "");
   if (kind == Kind::notated) {
@@ -234,7 +236,7 @@ Type Type::element_key() const {
   Type key = type_within(place, place->type->parts[0]);
   if (key.kind == Kind::integer || key.kind == Kind::u64)
     key.is_unread = false, key.is_quoted = true, key.spelling = "digits";
-  return key;
+  return key.kind == Kind::blob ? Type() : key;
 }
 
 Type Type::part(std::optional<std::string_view> path) const {

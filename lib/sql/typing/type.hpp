@@ -88,7 +88,7 @@ struct Type {
   bool is_stored = false;  ///< it comes from a stored decimal, so a result must be exact or refused
   bool is_boolean = false;
   bool is_quoted = false;  ///< a decimal or a duration that may still be a string of JSON
-  bool is_unread = false;  ///< an integer that JSON has as a string from 2^53 on
+  bool is_unread = false;  ///< an integer that JSON has as a string from 2^53 on, or a blob that it has in base64
   std::int64_t tick = 0;   ///< the nanoseconds in the unit of a quoted duration
   /// For the result of ->, the type that ->> would give, if that is a number or a time which JSON may have in quotes.
   std::shared_ptr<const Type> encoded = {};

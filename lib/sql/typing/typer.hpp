@@ -124,6 +124,8 @@ class Typer {
   void finish(Operand& operand, formula::Outcome wanted = formula::exact);
   /// Makes the operand a part of a calculation, which takes a stored decimal with any number of digits.
   void begin_formula(Operand& operand);
+  /// Undoes what JSON has made of a large integer or a blob.
+  void read_from_json(Operand& operand);
   /// Makes the result of -> that of ->>, if the quotes of JSON would hide a number or a time.
   void decode_json(Operand& operand);
   Type literal(const Expression& expression);
@@ -153,6 +155,8 @@ class Typer {
   void pass_exactly(Operand& operand);
   /// Finishes an operand that SQLite will read as a text. `function` is flotilla_text or flotilla_json.
   void spell(Operand& operand, std::string_view function = "flotilla_text");
+  /// The same, but a blob is refused.
+  void convert_to_text(Operand& operand);
   /// Finishes the arguments that a function reads as texts, or puts into JSON.
   void convert_arguments(const Expression& call, std::span<Operand> arguments);
   void convert_for_format(const Expression& format, std::span<Operand> arguments);

@@ -49,6 +49,9 @@ Typer::Operand Typer::call(const Expression& expression, Scope& scope) {
   if (is_among(name, "date datetime julianday strftime time timediff unixepoch"))
     return {time_function(name, arguments)};
   if (is_among(name, integer_functions)) return {{.kind = Kind::integer, .scale = 0}};
+  if (is_among(name, "randomblob unhex zeroblob") ||
+      (count > 0 && is_among(name, "substr substring") && arguments[0].type.kind == Kind::blob))
+    return {{Kind::blob}};
   if (is_real || is_among(name, text_functions)) return {{is_real ? Kind::real : Kind::text}};
   if (count == 0) return {};
   if (is_whole) {

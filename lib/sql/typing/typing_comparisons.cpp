@@ -125,8 +125,7 @@ std::vector<Typer::Operand> Typer::row(const Expression& expression, bool is_lis
     Operand& part =
         parts.emplace_back(Operand{result.type, span, {}, &selected.emplace_back(selected_name(parts.size()))});
     if (!is_list && results.size() == 1) part.type.collation = Collation::none;
-    if (std::exchange(part.type.is_unread, false))
-      wrap(part, fmt::format("flotilla_number('{}', 'an integer', ", static_cast<char>(formula::large)));
+    read_from_json(part);
   }
   return parts;
 }
@@ -164,6 +163,10 @@ void Typer::compare(std::span<Operand> operands, Comparison how) {
     const Operand like = *quoted;
     for (Operand& operand : operands) unquote(operand, like);
   }
+  // A blob in JSON, as in an array that is a parameter, is an object with base64.
+  for (Operand& operand : has(Kind::blob, &Type::kind) ? operands : std::span<Operand>()) {
+    if (operand.type.kind == Kind::unknown) wrap(operand, "flotilla_blob(");
+  }
   for (const Operand& other : operands.subspan(1)) {
     if (has_collation && (operands[0].type.is_text() && other.type.is_text())) continue;
     check_pair(operands[0], other, how), check_pair(other, operands[0], how);
@@ -196,6 +199,10 @@ void Typer::check_pair(const Operand& one, const Operand& other, Comparison how)
   if (type.kind == Kind::notated && other.type.kind == Kind::notated && is_order &&
       !(type.is_time() && other.type.is_time()) && type.column->notation->name() != other.type.column->notation->name())
     note(fmt::format("cannot compare {} with {}, which has another type", source_of(one), source_of(other)));
+  const bool are_constants = type.constant != Type::Constant::no && other.type.constant != Type::Constant::no;
+  if (type.kind == Kind::blob && (other.type.is_text() || other.type.is_number()) && !are_constants)
+    note(fmt::format("cannot compare the blob {} with {}, which is none. Give both the same type with CAST",
+                     source_of(one), source_of(other)));
   if (!type.is_text() || !other.type.is_number() || (other.type.kind == Kind::u64 && type.kind == Kind::text)) return;
   if (type.kind == Kind::notated) {
     // If the number has no affinity, SQLite converts it to a text, which the collation then checks.
@@ -204,7 +211,6 @@ void Typer::check_pair(const Operand& one, const Operand& other, Comparison how)
                        source_of(other), type.column->name));
     return;
   }
-  const bool are_constants = type.constant != Type::Constant::no && other.type.constant != Type::Constant::no;
   if (!other.type.has_affinity && (!type.has_affinity || is_order) && !are_constants)
     note(fmt::format(
         "cannot compare the text {0} with the number {1}. Give both the same type, as with CAST({0} AS NUMERIC)",

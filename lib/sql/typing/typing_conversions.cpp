@@ -11,9 +11,11 @@ namespace {
 
 /// These read all their arguments as texts.
 constexpr std::string_view text_readers =
-    "concat concat_ws glob group_concat hex instr length like lower ltrim octet_length replace rtrim soundex "
-    "string_agg "
-    "trim unhex unicode unistr upper";
+    "concat concat_ws glob group_concat instr like lower ltrim replace rtrim soundex string_agg trim unhex unicode "
+    "unistr "
+    "upper";
+/// These read their first argument as a text, unless it is a blob.
+constexpr std::string_view byte_readers = "hex length octet_length substr substring";
 
 /// Whether the function puts this argument into JSON as a value.
 bool is_json_value(std::string_view function, std::size_t position) {
@@ -76,6 +78,13 @@ void Typer::spell(Operand& operand, std::string_view function) {
   if (may_be_double) wrap(operand, fmt::format("{}(", function));
 }
 
+void Typer::convert_to_text(Operand& operand) {
+  // A literal such as x'0a' is a usual way to write a character.
+  if (operand.type.kind == Kind::blob && !operand.type.literal)
+    note(fmt::format("{0} is a blob, and not a text. Write hex({0}) or CAST({0} AS TEXT)", source_of(operand)));
+  spell(operand);
+}
+
 void Typer::convert_arguments(const Expression& call, std::span<Operand> arguments) {
   const std::string& name = call.name;
   if (arguments.empty()) return;
@@ -84,12 +93,18 @@ void Typer::convert_arguments(const Expression& call, std::span<Operand> argumen
     rewrite_.replace(call.token, "ifnull");  // a number needs no quotes
     return spell(arguments[0]), wrap(arguments[0], "", ", 'NULL'");
   }
+  const auto is_blob = [](const Operand& one) { return one.type.kind == Kind::blob; };
+  if (name == "instr" && std::ranges::all_of(arguments, is_blob)) return;
+  if (is_among(name, "substr substring") && is_blob(arguments[0]))
+    rewrite_.replace(call.token, "flotilla_part_of_blob");
   for (std::size_t at = 0; at < arguments.size(); ++at) {
+    Operand& argument = arguments[at];
     if (is_json_value(name, at)) {
-      spell(arguments[at], "flotilla_json");
-    } else if (is_among(name, text_readers) || (at == 0 && is_among(name, "substr substring")) ||
-               (name.starts_with("json") && arguments[at].type.is_number())) {
-      spell(arguments[at]);
+      is_blob(argument) ? wrap(argument, "json(flotilla_base64(", "))") : spell(argument, "flotilla_json");
+    } else if (is_among(name, text_readers) || (name.starts_with("json") && name.ends_with("object"))) {
+      convert_to_text(argument);
+    } else if ((at == 0 && is_among(name, byte_readers)) || (name.starts_with("json") && argument.type.is_number())) {
+      spell(argument);
     }
   }
 }
@@ -163,12 +178,12 @@ void Typer::convert_for_format(const Expression& format, std::span<Operand> argu
     } else if (is_among(conversion, "f e E g G")) {
       convert_to_number(argument, Kind::real);
     } else {
-      spell(argument);
+      convert_to_text(argument);
     }
   }
-  // The digits of a decimal suit every conversion.
+  // The digits of a decimal suit every conversion, and a blob suits none.
   for (Operand& argument : is_known ? std::span<Operand>() : arguments) {
-    if (argument.type.is_exact_decimal()) spell(argument);
+    if (argument.type.is_exact_decimal() || argument.type.kind == Kind::blob) convert_to_text(argument);
   }
 }
 

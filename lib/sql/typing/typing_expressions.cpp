@@ -60,8 +60,7 @@ Typer::Operand Typer::open(const Expression& expression, Scope& scope) {
   const std::size_t collations_before = added_collations_;
   Operand operand = open_by_kind(expression, scope);
   operand.span = expression.span;
-  if (std::exchange(operand.type.is_unread, false))
-    wrap(operand, fmt::format("flotilla_number('{}', 'an integer', ", static_cast<char>(formula::large)));
+  read_from_json(operand);
   if (added_collations_ != collations_before && operand.type.collation != Collation::chosen)
     operand.type.collation = Collation::added;
   --depth_;
@@ -90,6 +89,13 @@ void Typer::begin_formula(Operand& operand) {
   read_decimals_.erase(operand.name);
 }
 
+void Typer::read_from_json(Operand& operand) {
+  if (!std::exchange(operand.type.is_unread, false)) return;
+  wrap(operand, operand.type.kind == Kind::blob
+                    ? "flotilla_blob("
+                    : fmt::format("flotilla_number('{}', 'an integer', ", static_cast<char>(formula::large)));
+}
+
 void Typer::decode_json(Operand& operand) {
   const std::shared_ptr<const Type> encoded = operand.type.encoded;
   if (!encoded) return;
@@ -97,8 +103,7 @@ void Typer::decode_json(Operand& operand) {
   const Collation collation = operand.type.collation;
   operand.type = *encoded;
   operand.type.collation = collation;
-  if (std::exchange(operand.type.is_unread, false))
-    wrap(operand, fmt::format("flotilla_number('{}', 'an integer', ", static_cast<char>(formula::large)));
+  read_from_json(operand);
 }
 
 Typer::Operand Typer::open_by_kind(const Expression& expression, Scope& scope) {
@@ -122,7 +127,7 @@ Typer::Operand Typer::open_by_kind(const Expression& expression, Scope& scope) {
   Operand last;
   for (const Expression& operand : expression.operands) {
     last = open(operand, scope);
-    is_among(expression.name, "like glob") ? spell(last) : finish(last);
+    is_among(expression.name, "like glob") ? convert_to_text(last) : finish(last);
   }
   if (expression.select) {
     const std::size_t collations_before = added_collations_;
@@ -221,7 +226,9 @@ Typer::Operand Typer::binary(const Expression& expression, Scope& scope) {
   Operand left = open(expression.operands[0], scope);
   Operand right = open(expression.operands[1], scope);
   if (is_among(sign, "+ - * / %")) return arithmetic(std::move(left), std::move(right), expression.token, sign[0]);
-  if (sign == "||") return spell(left), spell(right), Operand{{Kind::text}};
+  if (sign == "||" && left.type.kind == Kind::blob && right.type.kind == Kind::blob)
+    return rewrite_.wrap(expression.span, "CAST(", " AS BLOB)"), Operand{{Kind::blob}};  // SQLite would give a text
+  if (sign == "||") return convert_to_text(left), convert_to_text(right), Operand{{Kind::text}};
   finish(left), finish(right);
   if (sign == "->>") return {json_part(left, right)};
   if (sign == "->") {

@@ -35,7 +35,7 @@ Column::Kind kind_of(const encoding::Scalar& scalar) {
   if (scalar.is_floating()) return Column::Kind::real;
   if (scalar.kind() == time && scalar.tick() != 0) return Column::Kind::time;
   switch (scalar.kind()) {
-    case text: return Column::Kind::text;
+    case text: return type.is_blob ? Column::Kind::blob : Column::Kind::text;
     case enumeration: return Column::Kind::enumeration;
     case decimal: return Column::Kind::decimal;
     case date: return Column::Kind::date;
@@ -121,7 +121,7 @@ Column::Column(std::string its_name, const TypeTree& declared) : name(std::move(
   kind = kind_of(scalar);
   is_optional = scalar.is_optional();
   scale = static_cast<int>(type.scale.value_or(0));
-  if (kind == Kind::uuid || kind == Kind::blob) width = type.count();
+  if (kind == Kind::uuid || (kind == Kind::blob && !type.is_blob)) width = type.count();
   if (has_rank()) {
     width = std::max<std::size_t>(1, scalar.bits() / 8);
     rank_max = type.kind == "bool" ? 1 : UINT64_MAX >> (64 - 8 * width);
@@ -167,7 +167,8 @@ std::string Column::form() const {
   switch (kind) {
     case Kind::u64: return large_integer_form;
     case Kind::decimal: return "a number, which needs quotes if it has more than 15 digits";
-    case Kind::blob: return fmt::format("a blob of {} bytes, written as x'00ff...'", width);
+    case Kind::blob:
+      return fmt::format("a blob{}, written as x'00ff...'", width == 0 ? "" : fmt::format(" of {} bytes", width));
     case Kind::text: return "a text. CAST(... AS TEXT) makes one";
     case Kind::json: return "a JSON array or object. ->> and json_each() give its parts";
     default: return fmt::format("a number ({}). CAST(... AS NUMERIC) makes one", type_name());

@@ -160,7 +160,7 @@ class Record::RowReader {
       // A rank sorts as its value does. `zero` is the rank of 0, so a negative number wraps around to a smaller one.
       cell.rank = number + column.zero;
       if (cell.rank > column.rank_max || (cell.rank < column.zero) != (form == Form::negative)) throw_type_mismatch();
-    } else if (form == Form::text && column.kind == Kind::text) {
+    } else if (form == Form::text && (column.kind == Kind::text || column.type.is_blob)) {
       cell.bytes = {text, number};
     } else {
       return read_other(column, cell, before);
@@ -183,8 +183,7 @@ class Record::RowReader {
                                                   : static_cast<double>(static_cast<std::int64_t>(number));
       cell.is_null = std::isnan(real);
       cell.rank = column.rank_of(real);
-    } else if (form == Form::list && (column.kind == Kind::blob || column.kind == Kind::uuid) &&
-               number == column.width) {
+    } else if (form == Form::list && column.type.kind == "array" && number == column.width) {
       cell.storage.resize(column.width);
       for (char& byte : cell.storage) {
         const MsgpackReader::Head element = in.head();

@@ -1,6 +1,7 @@
 // How tables and their types appear in SQL, also while they change.
 #include <fmt/format.h>
 
+#include "flotilla/model/blob.hpp"
 #include "lib/sql/shop.hpp"
 #include "model/life.hpp"
 #include "state/txn/txn_state.hpp"
@@ -251,6 +252,78 @@ TEST_CASE_FIXTURE(Shop, "sql: select() binds typed parameters, and fills fields 
   CHECK_SAYS(sql::select<int>(txn, "SELECT 1.5"), "cannot hold 1.5");
   CHECK_SAYS(sql::select<Money>(txn, "SELECT 1.0 / 3"), "round()");
   CHECK(sql::select<Money>(txn, "SELECT round(1.0 / 3, 2)") == std::vector{Money::from_units(33)});
+}
+
+struct File {
+  model::Blob data;
+  std::optional<model::Blob> preview;
+  model::Blob unindexed;
+};
+constexpr auto files =
+    model::table<model::Blob, File>("files", model::index("by_data", &File::data),
+                                    model::index("by_preview", &File::preview), model::total("copies", &File::data));
+
+struct Files {
+  Files() {
+    REQUIRE_OK(bench.run([&](WriteTxn& write) {
+      for (const Bytes& bytes : all)
+        files(write).put({bytes}, {{bytes}, bytes == "7" ? std::nullopt : std::optional(model::Blob{bytes}), {bytes}});
+    }));
+  }
+
+  const std::vector<Bytes> all{"", "\0\0"s, "\0\1"s, "7", "a", "a\0"s, "a\0b"s, "é", "\xff"};  // in their order
+  Workbench bench{files};
+};
+
+TEST_CASE_FIXTURE(Files, "sql: blobs are found and sorted by their bytes, in keys, indexes and rows") {
+  const ReadTxn txn = bench.read();
+  for (const std::string column : {"key", "data", "unindexed"}) {
+    for (std::size_t at = 0; at < all.size(); ++at) {
+      const auto found = [&](std::string_view sign) {
+        return sql::select<Bytes>(txn, fmt::format("SELECT {0} FROM files WHERE {0} {1} ? ORDER BY 1", column, sign),
+                                  model::Blob{all[at]});
+      };
+      const auto here = all.begin() + static_cast<std::ptrdiff_t>(at);
+      CHECK(found("=") == std::vector{all[at]});
+      CHECK(found("<") == std::vector(all.begin(), here));
+      CHECK(found(">") == std::vector(here + 1, all.end()));
+    }
+    CHECK(ask(txn, "SELECT count(*), min(typeof(b." + column + ")) FROM files a JOIN files b ON a.unindexed = b." +
+                       column) == "[9,'blob']");
+  }
+  CHECK(plans(txn, "SELECT * FROM files WHERE key = x'00'", "search by key"));
+  CHECK(plans(txn, "SELECT * FROM files WHERE preview > x'00'", "search by index by_preview"));
+  check_rows(txn,
+             {{"SELECT hex(key) FROM files WHERE preview > x'6100' ORDER BY preview", "['610062'],['C3A9'],['FF']"},
+              {"SELECT * FROM [files.copies] WHERE data = x'61'", "[{'base64':'YQ=='},1]"},
+              {"SELECT by_data FROM [files.by_data] WHERE by_data = x'61'", "[{'base64':'YQ=='}]"},
+              {"SELECT DISTINCT type FROM flotilla_columns WHERE table_name = 'files'", "['blob']"}});
+  CHECK(sql::select<std::optional<model::Blob>>(txn, "SELECT preview FROM files WHERE key IN (x'37', x'6100')") ==
+        std::vector<std::optional<model::Blob>>{std::nullopt, model::Blob{"a\0"s}});
+  const std::string listed = "SELECT hex(key) FROM files WHERE data IN (SELECT value FROM json_each(?))";
+  CHECK(ask(txn, listed, {R"([{"base64": "YQA="}])"}) == "['6100']");
+  CHECK_SAYS(sql::run(txn, listed, {R"(["a"])"}), "'a' is not a blob");
+}
+
+TEST_CASE_FIXTURE(Files, "sql: functions take the bytes of a blob, or refuse it") {
+  const ReadTxn txn = bench.read();
+  check_rows(txn,
+             {{"length(data), instr(data, x'62'), length(data || data) FROM files WHERE key = x'610062'", "[3,3,6]"},
+              {"count(*) FROM files WHERE substr(data, 1, 1) <> x'61'", "[6]"},
+              {"json_array(data, preview) ->> '$[0].base64' FROM files WHERE key = x'37'", "['Nw==']"},
+              {"CAST(data AS TEXT) || x'21' FROM files WHERE key = x'c3a9'", "['é!']"}},
+             "SELECT ");
+  for (int position = -5; position <= 5; ++position) {
+    for (const std::string length : {"", ", -9", ", -2", ", 0", ", 2", ", 9", ", NULL"}) {
+      const std::string rest = fmt::format(", {}{}))", position, length);
+      CHECK(ask(txn, "SELECT hex(substr(x'616263'" + rest) == ask(txn, "SELECT hex(substr('abc'" + rest));
+    }
+  }
+  for (const char* use : {"data LIKE 'a%'", "upper(data)", "data || 'a'", "instr(data, 'a')", "group_concat(data)",
+                          "printf('%s', data)", "json_object(data, 1)", "data + 1", "sum(data)", "CAST(data AS INT)",
+                          "data = 'a'", "data <> hex(key)", "substr(data, 1, 1) = 'a'", "data > length(key)"})
+    check_refused(txn, {{fmt::format("SELECT {} FROM files", use), "blob"}});
+  CHECK_SAYS(sql::run(txn, "SELECT key FROM files WHERE data <> ?", {"a"}), "cannot compare the blob data with ?");
 }
 
 using Three = std::tuple<int, int, int>;

@@ -8,6 +8,7 @@
 
 #include "flotilla/command_line.hpp"
 #include "flotilla/model.hpp"
+#include "flotilla/model/blob.hpp"
 #include "flotilla/model/decimal.hpp"
 #include "flotilla/model/import.hpp"
 #include "flotilla/model/uuid.hpp"
@@ -56,6 +57,11 @@ struct Label {
   int album = 0;
   std::optional<std::string> text;
 };
+struct File {
+  model::Blob data;
+  std::optional<model::Blob> preview;
+  std::vector<model::Blob> chunks;
+};
 
 using model::index;
 constexpr auto lines = model::table<std::int64_t, Line>("lines");
@@ -67,6 +73,7 @@ constexpr auto indexed = model::table<std::int64_t, Line>(
 constexpr auto links = model::table<Link, Nothing>("links");
 constexpr auto word_list = model::table<std::string, Nothing>("words");
 constexpr auto labels = model::table<std::int64_t, Label>("labels", index("by_text", &Label::album, &Label::text));
+constexpr auto files = model::table<model::Blob, File>("files");
 constexpr std::array awkward_names{model::table<std::string, Nothing>("Tags"),
                                    model::table<std::string, Nothing>("tags"),
                                    model::table<std::string, Nothing>("SQLite_tags")};
@@ -77,9 +84,9 @@ int main(int count, char** words) {
   using namespace ledger;
   flotilla::Commands commands = flotilla::standard_commands();
   commands.add(flotilla::redis::data_types().for_database());  // the tests start a member with all services
-  commands.add(lines, indexed, links, word_list, labels);
+  commands.add(lines, indexed, links, word_list, labels, files);
   commands.add(model::import_into(lines)).add(model::import_into(indexed)).add(model::import_into(links));
-  commands.add(model::import_into(word_list)).add(model::import_into(labels));
+  commands.add(model::import_into(word_list)).add(model::import_into(labels)).add(model::import_into(files));
   for (const auto& table : awkward_names) commands.add(table).add(model::import_into(table));
   return flotilla::run_command_line(count, words, commands);
 }

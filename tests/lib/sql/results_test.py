@@ -84,8 +84,8 @@ class Results(LedgerCase):
         with contextlib.closing(sqlite3.connect(self.files / 'all.sqlite')) as file:
             self.assertEqual(file.execute('PRAGMA integrity_check').fetchall(), [('ok',)])
             self.assertEqual(file.execute("SELECT name FROM sqlite_master WHERE type = 'table' ORDER BY 1").fetchall(),
-                             [('Tags#1',), ('_SQLite_tags',), ('indexed_lines',), ('labels',), ('lines',), ('links',),
-                              ('tags#2',), ('words',)])
+                             [('Tags#1',), ('_SQLite_tags',), ('files',), ('indexed_lines',), ('labels',), ('lines',),
+                              ('links',), ('tags#2',), ('words',)])
             types = dict(file.execute("SELECT name, type FROM pragma_table_info('lines')"))
             self.assertEqual([types[name] for name in ('key', 'price', 'rebate', 'placed', 'day', 'gift', 'weight')],
                              ['INTEGER', 'DECIMAL(18,2)', 'TEXT', 'TIMESTAMP', 'DATE', 'BOOLEAN', 'REAL'])
@@ -123,6 +123,22 @@ class Results(LedgerCase):
         self.verb('export', '--sql', "SELECT CAST(x'ff' AS TEXT)", self.files / 'bytes.sqlite')
         with contextlib.closing(sqlite3.connect(self.files / 'bytes.sqlite')) as file:
             self.assertEqual(file.execute('SELECT * FROM result').fetchall(), [(b'\xff',)])
+
+    def test_a_blob_leaves_as_a_blob_whatever_its_bytes(self) -> None:
+        text, empty, binary = {'base64': 'YWI='}, {'base64': ''}, {'base64': '/wA='}
+        row = {'key': text, 'value': {'data': empty, 'preview': binary, 'chunks': [binary]}}
+        self.verb('import', 'files', '-', given=json.dumps(row))
+        statement = 'SELECT key, data, preview, substr(key || preview, 3), chunks->>0 FROM files WHERE key = ?'
+        result = self.result(statement, text)
+        self.assertEqual((result['types'], result['rows']), (['blob'] * 5, [[text, empty, binary, binary, binary]]))
+        self.verb('export', 'files', self.files / 'table.sqlite')
+        self.verb('export', '--sql', 'SELECT * FROM files', self.files / 'result.sqlite')
+        for name, table in ('table', 'files'), ('result', 'result'):
+            with contextlib.closing(sqlite3.connect(self.files / f'{name}.sqlite')) as file:
+                self.assertEqual(file.execute(f"SELECT type FROM pragma_table_info('{table}')").fetchall(),
+                                 [('BLOB',)] * 3 + [('TEXT',)])
+                self.assertEqual(file.execute(f'SELECT key, data, preview FROM {table}').fetchall(),
+                                 [(b'ab', b'', b'\xff\0')])
 
     def test_a_long_sum_leaves_exactly(self) -> None:
         self.fill([{'price': '123456789012.30', 'rate': '1.0001'}], ['lines'])
