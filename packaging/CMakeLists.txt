@@ -1,6 +1,6 @@
 # For FetchContent (with SOURCE_SUBDIR packaging) and add_subdirectory(). Meson builds the library, so there is only one
 # description of the build. The targets are those of find_package(flotilla COMPONENTS static testing core).
-cmake_minimum_required(VERSION 3.18)
+cmake_minimum_required(VERSION 4.4)
 project(flotilla LANGUAGES CXX)
 
 option(FLOTILLA_SERVERS "Build more than flotilla::core: the command line, HTTP, Redis, SQL, import and C" ON)

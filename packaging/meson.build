@@ -35,7 +35,7 @@ endforeach
 # -pthread defines a macro, so a header that was precompiled without it would not fit a command that also links.
 pkg = import('pkgconfig')
 pkg.generate(name: 'flotilla-core', version: version,
-  description: 'An embedded, replicated, programmable database, for C++20, without its servers and SQL',
+  description: 'An embedded, replicated, programmable database, for C++, without its servers and SQL',
   libraries: ['-L${libdir}', '-lflotilla-core', '-pthread', iconv_dep], requires: needed_by_core,
   extra_cflags: arithmetic_args + ['-pthread', '-DFLOTILLA_LINKS_CORE'])
 pkg.generate(name: 'flotilla-core-testing', version: version,
@@ -61,7 +61,7 @@ if with_servers
   installed_targets = [flotilla_core_lib, flotilla_lib, flotilla_c_lib, flotilla_testing_lib, flotilla_shared,
     flotilla_c_shared, flotilla_program]
 
-  pkg.generate(name: 'flotilla', version: version, description: 'An embedded, replicated, programmable database, for C++20',
+  pkg.generate(name: 'flotilla', version: version, description: 'An embedded, replicated, programmable database, for C++',
     libraries: [flotilla_shared, '-pthread'], libraries_private: iconv_dep, requires_private: needed,
     extra_cflags: arithmetic_args + ['-pthread', '-DFLOTILLA_LINKS_WHOLE'])
   pkg.generate(name: 'flotilla-c', version: version, description: 'An embedded, replicated, programmable database, for C',

@@ -76,14 +76,14 @@ check_with_node() {
 # clang-tidy needs the flags of each source, which a unity build does not list. For a header, or a source that Meson does
 # not build, it borrows those of a neighbour.
 configure() {
-  local -a how=(env CXX=clang++ CC=clang meson setup "$build" -Dtests=true -Dexamples=true -Dfuzz=true)
+  local -a how=(env CXX="$(clang_for_cpp)" CC="$clang" meson setup "$build" -Dtests=true -Dexamples=true -Dfuzz=true)
   [ ! -f $build/build.ninja ] || how=(ninja -C "$build" build.ninja)
   "${how[@]}" >"$work/meson.log" 2>&1 </dev/null || die "Meson could not configure $build:"$'\n'"$(tail -n 20 "$work/meson.log")"
   [ -e compile_commands.json ] || ln -sf $build/compile_commands.json .
 }
 
 if [ "${1:-}" = --packages ]; then
-  echo clang clang-format clang-tidy flake8 git librocksdb-dev mypy python3-clang python3-psycopg shellcheck
+  echo clang-22 clang-format clang-tidy-22 clang-tools-22 flake8 git librocksdb-dev mypy python3-clang python3-psycopg shellcheck
   exit
 fi
 root=$(realpath "$(dirname "$0")/..")
@@ -95,6 +95,8 @@ if [[ $* != --list && $* != --configure ]]; then
   done
 fi
 cd "$root"
+# shellcheck source=dev/common/install.sh
+. tests/dev/common/install.sh
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 [ "$*" != --configure ] || { configure; exit; }

@@ -38,7 +38,7 @@ PARTS = ["include/|lib/flotilla/", "src/cli/", "src/", "lib/", "(examples|tests/
 INCLUDE = r"(?m)^#include .*\n"
 ENTRY_POINT = r'(?m)^(int main|extern "C" int LLVMFuzzer\w+)(?=\()'
 UNUSED_SECONDS = 30 * 24 * 3600
-TIDY = Path(shutil.which("clang-tidy") or sys.exit("lint: clang-tidy is missing. ./dev lint installs it.")).resolve()
+TIDY = Path(shutil.which("clang-tidy-22") or sys.exit("lint: clang-tidy is missing. ./dev lint installs it.")).resolve()
 
 
 @dataclasses.dataclass

@@ -18,17 +18,20 @@ jobs:
         stage: >-
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '["ci"]' ||
           '["tests upgrade seeds lifecycle crash chaos", "tsan", "fuzz", "asan", "install", "containers", "redis-clients",
-          "upgrades", "limits", "sources", "soak", "mutants", "port-debian12", "port-debian13", "port-newest",
+          "upgrades", "limits", "sources", "soak", "mutants", "port-debian14", "port-newest",
           "port-libcxx", "port-musl", "port-aarch64"]') }}
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:
-      image: debian:12
+      image: debian:forky # it has GCC 16
       # Tests mount file systems, make network namespaces, and keep their files in memory.
       options: --privileged --init --shm-size 6g
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates curl git zstd
-      # For clang-tidy, Helm and some ports.
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
+      # For Helm and some ports.
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

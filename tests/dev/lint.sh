@@ -4,7 +4,6 @@
 #
 # Checks the format and the layering of all sources. Then it lints the files that were added after release 1.0.0, or those
 # of them that you name, with clang-tidy, flake8, mypy and shellcheck.
-# With micromamba on the PATH, it uses clang-tidy 22 from conda-forge, which needs half of the time of Debian 12's.
 # clang-tidy skips what has passed before. Its cache is $XDG_CACHE_HOME/flotilla/lint, by default below ~/.cache.
 #
 #   --all         Also run clang-tidy on the older sources. Most of its findings there are only warnings.
@@ -23,7 +22,7 @@ tests/layers.sh || bad=1
 if [ "${1:-}" = --all ]; then
   configure clang || exit 1
   git ls-files -z '*.cpp' |
-    xargs -0 -n 1 -P "$jobs" clang-tidy -p build/clang --quiet --extra-arg=-Wno-unknown-warning-option 2>/dev/null || bad=1
+    xargs -0 -n 1 -P "$jobs" clang-tidy-22 -p build/clang --quiet --extra-arg=-Wno-unknown-warning-option 2>/dev/null || bad=1
   shift
 fi
 JOBS=$jobs tests/lint.sh "$@" || bad=1

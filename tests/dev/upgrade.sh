@@ -6,18 +6,6 @@
 # Without a git revision, it takes the newest release of tests/release/commits.txt.
 # Each revision is first built in build/upgrade, which takes some minutes. The test itself takes less than one.
 
-# build_revision COMMIT: builds the programs of that commit below build/upgrade/COMMIT.
-build_revision() {
-  local tree=build/upgrade/$1
-  local -a programs=(src/cli/flotilla)
-  if [ ! -d "$tree" ]; then
-    mkdir -p "$tree.tmp" && git archive "$1" | tar -x -C "$tree.tmp" && mv "$tree.tmp" "$tree" || return 1
-  fi
-  [ ! -f "$tree/tests/formats/accounts.cpp" ] || programs+=(tests/formats/accounts)
-  say "building $tree"
-  (cd "$tree" && WERROR=0 build quick "${programs[@]}")
-}
-
 [ $# -gt 0 ] || set -- "$(awk 'END { print $2 }' tests/release/commits.txt)"
 install_missing "${library_packages[@]}" "${test_packages[@]}"
 build quick src/cli/flotilla tests/formats/accounts || exit 1

@@ -6,7 +6,7 @@ test('core', find_program('sh'), args: ['-c', 'made=$(mktemp -d); trap "rm -r $m
   suite: 'system')
 test('symbols', find_program('symbols.py'), args: [flotilla_shared, flotilla_c_shared, flotilla_testing_lib], suite: 'system',
   timeout: 60,
-  env: {'TEST_APT': 'clang'})
+  env: {'TEST_APT': 'clang-22'})
 test('install', find_program('consumers.sh'), args: meson.project_build_root(), depends: installed_targets, suite: ['system', 'release'],
   timeout: 120, priority: 1,
   env: {'TEST_APT': 'cmake dpkg-dev make'})

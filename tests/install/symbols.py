@@ -18,7 +18,7 @@ def syntax_trees():
     # asio.hpp declares only a template, which service.cpp links.
     headers = [path for path in root.glob("*/flotilla/**/*.h*") if path.name != "asio.hpp"]
     dump = subprocess.check_output(
-        ["clang++", "-std=c++20", f"-I{root}/include", f"-I{root}/lib", "-fsyntax-only", "-Xclang", "-ast-dump=json",
+        ["clang++-22", "-std=c++23", f"-I{root}/include", f"-I{root}/lib", "-fsyntax-only", "-Xclang", "-ast-dump=json",
          "-Xclang", "-ast-dump-filter=flotilla", "-x", "c++", "-"],
         input="".join(f'#include "{path}"\n' for path in headers), text=True)
     return [json.JSONDecoder().raw_decode(dump, start.start())[0] for start in re.finditer(r"(?m)^\{", dump)]
@@ -44,7 +44,7 @@ def defined(*arguments):
     return readable(re.findall(r"(?m)^(\w+)(?:@@(?!FLOTILLA_PRIVATE)\S+)? [^A]", lines))
 
 
-if not shutil.which("clang++"):
+if not shutil.which("clang++-22"):
     sys.exit(77)
 declared = readable(without_body(syntax_trees()))
 exported = defined("-D", *sys.argv[1:3])

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prepares /opt/musl below the root of Debian 13: compilers for musl, and the libraries that Flotilla needs, from Debian's
+# Prepares /opt/musl below the root of Debian 14: compilers for musl, and the libraries that Flotilla needs, from Debian's
 # source packages. port.sh runs it there. Debian has musl, but no C++ library for it. Zig has both.
 set -euo pipefail
 prefix=/opt/musl

@@ -7,7 +7,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 self=tests/ports/port.sh
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/flotilla/ports
 unset CCACHE_PREFIX  # ./dev sets it again, with the path that the checkout has on the other system
-ports='debian12 debian13 newest libcxx aarch64 musl'
+ports='debian14 newest libcxx aarch64 musl'
 
 # The main tests of the library, what depends on the C library or the processor, the program, and the servers.
 main_tests=(members kill client state shapes raft log content recovery api demo model base surroundings float_sums cli_usage http redis)
@@ -141,12 +141,12 @@ use_conda() {
 build_and_test() {
   local program=build/port-$name/src/cli/flotilla
   ./dev port-build "$name" "${wanted[@]}"
-  [ "$name" != aarch64 ] || { configure_debian debian13 && ./dev port-build debian13 cli_usage; }
+  [ "$name" != aarch64 ] || { configure_debian debian14 && ./dev port-build debian14 cli_usage; }
   [ -z "$build_only" ] || return 0
   "$program" --version
   ./dev port-test "$name" "${wanted[@]}"
   # Members of both processors lead and follow each other, with a call to each built-in command that writes.
-  [ "$name" != aarch64 ] || tests/formats/upgrade.py build/port-debian13/src/cli/flotilla "$program"
+  [ "$name" != aarch64 ] || tests/formats/upgrade.py build/port-debian14/src/cli/flotilla "$program"
 }
 
 inside() {
@@ -194,11 +194,10 @@ esac
 mkdir -p "$cache"
 [ -z "$fresh" ] || rm -rf "build/port-$name"
 case $name in
-  debian12) in_debian bookworm ;;
-  debian13 | aarch64) in_debian trixie ;;
+  debian14 | aarch64) in_debian forky ;;
   musl)
     conda zig zig
-    in_debian trixie
+    in_debian forky
     ;;
   newest)
     conda newest gxx_linux-64 "${conda_libraries[@]}"

@@ -10,7 +10,7 @@ history=tests/release/extended.txt
 # the optimised build, which the others share; only `tsan` and `fuzz` need their own.
 budgets=(records=1 tests=53 upgrade=8 tsan=20 seeds=3 lifecycle=6 crash=3 chaos=6 fuzz=14)
 stages=("${budgets[@]%=*}")
-ports=(port-debian12 port-debian13 port-newest port-libcxx port-musl port-aarch64)
+ports=(port-debian14 port-newest port-libcxx port-musl port-aarch64)
 extended=(asan install containers redis-clients upgrades limits sources soak mutants "${ports[@]}")
 
 # A failure can be repeated after its fix, and each version still tries other seeds.

@@ -28,13 +28,13 @@ configure() {
     *) die "no preset \"$preset\"" "there are: release, quick, debug, clang, asan, asan-quick, tsan" ;;
   esac
   local c_compiler=gcc
-  [ "$compiler" = g++ ] || c_compiler=clang
+  [ "$compiler" = g++ ] || c_compiler=$clang compiler=$(clang_for_cpp)
   command -v ccache >/dev/null && compiler="ccache $compiler"
   # These linkers take a third of the time or less. What gets packaged is linked by the system's usual one.
   local -a linker=()
   case $preset in
     quick) command -v ld.gold >/dev/null && linker=(CXX_LD=gold CC_LD=gold) ;;
-    asan* | tsan) command -v ld.lld >/dev/null && linker=(CXX_LD=lld CC_LD=lld) ;;
+    asan* | tsan) linker=(CXX_LD=lld CC_LD=lld) ;;
   esac
   mkdir -p build
   # A directory that is there may be older than its options and targets.
@@ -89,4 +89,16 @@ build() {
     return 1
   fi
   say "built $preset in $((SECONDS - begin)) s"
+}
+
+# build_revision COMMIT: builds the programs of that commit below build/upgrade/COMMIT.
+build_revision() {
+  local tree=build/upgrade/$1
+  local -a programs=(src/cli/flotilla)
+  if [ ! -d "$tree" ]; then
+    mkdir -p "$tree.tmp" && git archive "$1" | tar -x -C "$tree.tmp" && mv "$tree.tmp" "$tree" || return 1
+  fi
+  [ ! -f "$tree/tests/formats/accounts.cpp" ] || programs+=(tests/formats/accounts)
+  say "building $tree"
+  (cd "$tree" && WERROR=0 build quick "${programs[@]}")
 }

@@ -6,7 +6,12 @@ library_packages=(g++ ccache meson ninja-build pkg-config libboost-dev liblmdb-d
   libnats-dev)  # only for an example, but Meson must find it when it configures the one build that all commands share
 test_packages=(curl e2fsprogs git lmdb-utils mount openssl python3)
 redis_packages=(redis-server redis-tools tcl)
-sanitizer_packages=(clang libclang-rt-dev lld llvm)  # a suppression names a function, which only llvm-symbolizer finds
+sanitizer_packages=(clang-22 libclang-rt-22-dev lld-22 llvm-22)  # a suppression names a function, which only llvm-symbolizer finds
+
+clang=clang-22
+
+# Prints the command for Clang. It gets the standard library of the g++ on the PATH, which may be newer than the system's.
+clang_for_cpp() { echo "${clang/clang/clang++} --gcc-install-dir=$(dirname "$(realpath "$(g++ -print-libgcc-file-name)")")"; }
 
 # Debian, Ubuntu and their relatives. Other systems may have dpkg as well, but not its packages.
 has_apt() { grep -qsE '^ID(_LIKE)?=.*(debian|ubuntu)' /etc/os-release; }
@@ -14,11 +19,11 @@ has_apt() { grep -qsE '^ID(_LIKE)?=.*(debian|ubuntu)' /etc/os-release; }
 say_what_to_install() {
   say "Only on Debian and Ubuntu does ./dev install packages. Install these yourself:"
   cat <<'TEXT'
-  Tools       GCC 12 or Clang 14 or newer, Meson 1.0, Ninja, pkg-config, Python 3
+  Tools       GCC 16, Meson 1.0, Ninja, pkg-config, Python 3
   Libraries   with their headers: Boost 1.74, OpenSSL 3.0, SQLite 3.40 for SQL, and Lua 5.1.5 if the Redis server is to run scripts
   Also        fmt, LMDB, xxHash, tl::expected, msgpack-cxx, nlohmann/json, CLI11, toml++ and doctest.
               Meson downloads those of them that are missing or too old, and needs git for that.
-  For tests   curl, openssl, mke2fs, mount, and LMDB's tools, such as mdb_stat
+  For tests   Node.js 26, Clang 22, curl, openssl, mke2fs, mount, and LMDB's tools, such as mdb_stat
 The files in tests/dev name Debian's packages for the other commands, and each test names its own in its meson.build.
 TEXT
 }
@@ -37,14 +42,14 @@ check_release() {
   esac
   if is_older "$version" $oldest || [[ $base =~ ^(bionic|focal|jammy)$ ]]; then
     die "$name is too old. Nothing was installed" "./dev needs Debian 12, Ubuntu 24.04 or a later release, which may run in a container" \
-      "with GCC 12 and Meson 1.0 from elsewhere, you can call Meson yourself: see docs/install.md"
+      "with GCC 16 and Meson 1.0 from elsewhere, you can call Meson yourself: see docs/install.md"
   fi
 }
 
 check_tools() {
   local version
   version=$(g++ -dumpfullversion 2>/dev/null)
-  ! is_older "$version" 12 || die "g++ $version is too old. Put GCC 12 or a later one on the PATH"
+  ! is_older "$version" 16 || die "g++ $version is too old. Put GCC 16 or a later one on the PATH"
   version=$(meson --version 2>/dev/null)
   ! is_older "$version" 1.0 || die "Meson $version is too old. Put Meson 1.0 or a later one on the PATH"
 }
@@ -112,12 +117,12 @@ install_linters() {
   read -r -a packages < <(tests/lint.sh --packages)
   install_missing "${library_packages[@]}" "${packages[@]}"
   install_node_modules tests/javascript
-  use_conda clang-tidy clang-tools=22 clang-22 || say "using the system's clang-tidy, which may be slower"
 }
 
 # install_node_modules FOLDER: what its package-lock.json names.
 install_node_modules() {
-  command -v npm >/dev/null || install_missing nodejs npm
+  local version
+  version=$(node --version 2>/dev/null) && ! is_older "${version#v}" 26 || die "Put Node.js 26 or a later one on the PATH"
   [ "$1/node_modules/.package-lock.json" -nt "$1/package-lock.json" ] && return
   mkdir -p build
   npm --prefix "$1" ci --no-audit --no-fund >build/npm.log 2>&1 ||

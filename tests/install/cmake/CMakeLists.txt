@@ -1,5 +1,5 @@
 # Uses the installed library or, with -DFETCH=GIT_URL, builds it from its sources. It does not ask for C++20 itself.
-cmake_minimum_required(VERSION 3.18)
+cmake_minimum_required(VERSION 4.4)
 project(consumer LANGUAGES C CXX)
 
 if(FETCH)

@@ -1,5 +1,5 @@
 # Builds only the core, from the git URL in FETCH. core.py makes member.cpp from the program of README.md.
-cmake_minimum_required(VERSION 3.18)
+cmake_minimum_required(VERSION 4.4)
 project(core_consumer LANGUAGES CXX)
 
 include(FetchContent)
