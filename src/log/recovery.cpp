@@ -48,9 +48,9 @@ class Walker {
     if (Result<void> done = find_segments(); !done) return fail(std::move(done.error()));
     if (segments_.empty()) return std::move(chain_);
     if (Result<void> done = read_first_headers(); !done) return fail(std::move(done.error()));
-    if (Result<void> done = read_synced(synced); !done) return fail(std::move(done.error()));
     if (Result<void> done = begin(); !done) return fail(std::move(done.error()));
     if (Result<void> done = walk_segments(); !done) return fail(std::move(done.error()));
+    if (Result<void> done = read_synced(synced); !done) return fail(std::move(done.error()));
     if (Result<void> done = judge_rest(); !done) return fail(std::move(done.error()));
     return std::move(chain_);
   }
@@ -139,7 +139,8 @@ class Walker {
   // The log creates this file before its first segment and never removes it.
   Result<void> read_synced(SyncedFile file) {
     if (file == SyncedFile::none) return {};
-    const Result<SyncedPosition> synced = read_synced_position(files_, options_.directory);
+    const Result<SyncedPosition> synced =
+        read_synced_position(files_, options_.directory, {chain_.stream, chain_.number});
     if (!synced && (synced.error() == Errc::not_found || synced.error() == Errc::damaged)) {
       chain_.lacks_synced = true;
       if (file == SyncedFile::optional) return {};

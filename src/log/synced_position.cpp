@@ -1,5 +1,6 @@
 #include "log/synced_position.hpp"
 
+#include <algorithm>
 #include <cstring>
 #include <string_view>
 
@@ -14,6 +15,19 @@ constexpr std::uint32_t version = 1;
 
 std::uint32_t crc_of(const char* bytes) {
   return crc32c({bytes + 16, synced_position_bytes - 16}, crc32c({bytes, 12}));
+}
+
+/// If a write has stopped part-way, returns the position that it would have stored, provided that the log reaches it.
+std::optional<SyncedPosition> half_written_position(std::string_view bytes, const SyncedPosition& end) {
+  const auto old_number = get_fixed<std::uint64_t>(bytes.data() + 24);
+  const auto older = encode(SyncedPosition{end.stream, old_number});
+  for (SyncedPosition position = end; position.number > old_number; --position.number) {
+    const auto newer = encode(position);
+    const auto written = std::ranges::mismatch(bytes, newer).in1 - bytes.begin();
+    if (std::equal(older.begin() + written, older.end(), bytes.begin() + written)) return position;
+    if (written >= 24) return position;  // the number itself is partly new
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -38,7 +52,8 @@ Result<void> create_synced_position(files::FileSystem& files, const std::string&
   return files::write_file_durably(files, synced_position_path(directory), {bytes.data(), bytes.size()});
 }
 
-Result<SyncedPosition> read_synced_position(files::FileSystem& files, const std::string& directory) {
+Result<SyncedPosition> read_synced_position(files::FileSystem& files, const std::string& directory,
+                                            const SyncedPosition& end) {
   const std::string path = synced_position_path(directory);
   const Result<std::string> bytes = files::read_file(files, path);
   if (!bytes) return fail(bytes.error());
@@ -46,8 +61,9 @@ Result<SyncedPosition> read_synced_position(files::FileSystem& files, const std:
   const char* const from = bytes->data();
   const bool valid = bytes->starts_with(synced_magic) && get_fixed<std::uint32_t>(from + 8) == version &&
                      get_fixed<std::uint32_t>(from + 12) == crc_of(from);
-  if (!valid) return fail(Errc::damaged, path + " has a wrong checksum");
-  return SyncedPosition{get_fixed<std::uint64_t>(from + 16), get_fixed<std::uint64_t>(from + 24)};
+  if (valid) return SyncedPosition{get_fixed<std::uint64_t>(from + 16), get_fixed<std::uint64_t>(from + 24)};
+  if (const auto meant = half_written_position(*bytes, end)) return *meant;
+  return fail(Errc::damaged, path + " has a wrong checksum");
 }
 
 std::array<char, applied_position_bytes> encode(const AppliedPosition& position) noexcept {

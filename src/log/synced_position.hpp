@@ -29,9 +29,10 @@ std::array<char, synced_position_bytes> encode(const SyncedPosition& position) n
 /// The file and its name are durable when this returns.
 [[nodiscard]] Result<void> create_synced_position(files::FileSystem& files, const std::string& directory,
                                                   const SyncedPosition& position);
+/// With `end`, the newest block of the log, it also reads a position whose write has stopped part-way.
 /// Errors: not_found if the file is missing or too short; damaged if its checksum is wrong.
-[[nodiscard]] Result<SyncedPosition> read_synced_position(files::FileSystem& files, const std::string& directory);
-
+[[nodiscard]] Result<SyncedPosition> read_synced_position(files::FileSystem& files, const std::string& directory,
+                                                          const SyncedPosition& end = {});
 /// The newest entry that this member has applied. It follows the position in the same file, and may be missing.
 struct AppliedPosition {
   std::uint64_t stream = 0;

@@ -194,31 +194,21 @@ TEST_CASE("without a sync for each group, the log opens again whichever groups a
   }
 }
 
-TEST_CASE("with a garbled file `synced`, a flipped byte in the last block is damage") {
-  recovery_test::Written written(2);
-  written.flip("log/synced", 25);
-  const BlockHeader last = blocks_of(written.files.contents(written.newest())).back();
-  for (std::uint64_t at = last.offset; at < last.offset + whole_sectors(last.bytes); ++at) {
-    CAPTURE(at);
-    written.flip(written.newest(), at);
-    written.check_damaged("log/synced no longer says");
-    written.flip(written.newest(), at);
-  }
-}
-
-TEST_CASE("with a garbled file `synced`, a last block that lacks any of its sectors is still a torn tail") {
-  for (unsigned lost = 1; lost < 7; ++lost) {
-    CAPTURE(lost);
-    recovery_test::Written written(2, 1100);
-    written.flip("log/synced", 25);
-    const BlockHeader last = blocks_of(written.files.contents(written.newest())).back();
-    REQUIRE(whole_sectors(last.bytes) == 3 * sector_bytes);
-    for (unsigned sector = 0; sector < 3; ++sector) {
-      if ((lost >> sector & 1) == 0) continue;
-      written.replace(written.newest(), last.offset + sector * sector_bytes, std::string(sector_bytes, '\0'));
+TEST_CASE("with a garbled file `synced`, a log whose last block is not whole is refused") {
+  for (unsigned lost = 1; lost < 8; ++lost) {
+    for (std::uint64_t garbled = 0; garbled < synced_position_bytes; ++garbled) {
+      CAPTURE(lost);
+      CAPTURE(garbled);
+      recovery_test::Written written(2, 1100);
+      written.flip("log/synced", garbled);
+      const BlockHeader last = blocks_of(written.files.contents(written.newest())).back();
+      REQUIRE(whole_sectors(last.bytes) == 3 * sector_bytes);
+      for (unsigned sector = 0; sector < 3; ++sector) {
+        if ((lost >> sector & 1) == 0) continue;
+        written.replace(written.newest(), last.offset + sector * sector_bytes, std::string(sector_bytes, '\0'));
+      }
+      written.check_damaged("log/synced has a wrong checksum");
     }
-    written.lose_last();
-    written.check_torn();
   }
 }
 
