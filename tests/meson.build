@@ -104,6 +104,9 @@ if get_option('examples')
     subdir('lib/sql')
   endif
   subdir('python/remote')
+  if sqlite_dep.found()
+    subdir('round_trip')
+  endif
   subdir('http')
   subdir('archive')
   subdir('export')

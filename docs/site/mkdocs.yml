@@ -1,6 +1,6 @@
 # build.py copies this file and the pages into the build directory. Paths are relative to the repository's root.
 site_name: Flotilla
-site_description: A replicated database that runs inside your C++20 program
+site_description: A replicated database that runs inside your C++ program
 docs_dir: pages
 use_directory_urls: false
 theme:

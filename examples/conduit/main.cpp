@@ -117,7 +117,6 @@ int main(int argc, char** argv) {
   add_queries(all);
 
   web::Routes api;
-  api.uses_web_json = true;
   add_user_routes(api);
   add_article_routes(api);
   api.allow_visitors(sign_up, get_profile, get_article, get_articles, get_comments, get_tags);

@@ -151,6 +151,7 @@ struct CommandTypes {
 struct CommandInfo {
   std::string name;
   std::optional<CommandTypes> types;  ///< nullopt: it takes any bytes, and returns bytes
+  bool answers_yes_or_no = false;     ///< it is a standard command whose result begins with the byte 1 for yes
 };
 
 /// The commands of an application, by name. DB::open() copies them. Only one thread at a time may use a Commands

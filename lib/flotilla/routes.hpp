@@ -1,7 +1,6 @@
 // Routes of the application, on the HTTP server of a member. docs/routes.md teaches them.
 //
 //   web::Routes routes;
-//   routes.uses_web_json = true;
 //   routes.get("/api/notes/{id}", web::signed_in("web"),
 //              [](web::Request& request) { return request.query(note_of(request.path<int>("id"))); });
 //   return run_command_line(argc, argv, commands, routes);
@@ -92,8 +91,7 @@ struct Response {
   }
 };
 
-/// Returns a value as readable JSON (docs/values.md). It may have any type that a Command can return. Routes::uses_web_json applies
-/// on the thread of a handler or of Routes::on_error.
+/// Returns a value as JSON (docs/values.md). It may have any type that a Command can return.
 template <class T>
 [[nodiscard]] Response json(const T& value, unsigned status = 200) {
   return {status, detail::route_json(detail::route_type<T>(), encode_value(value), std::nullopt), "application/json"};
@@ -177,8 +175,8 @@ class Request : public Calls {
   T path(std::string_view name) const {
     return decoded<T>(encoded_part(detail::route_type<T>(), name));
   }
-  /// Returns a parameter after the `?`. It is required, unless T is a std::optional or you pass a default. With
-  /// Routes::uses_web_json, a vector or a set has one element for each time that the parameter is given.
+  /// Returns a parameter after the `?`. It is required, unless T is a std::optional or you pass a default. A vector or a set
+  /// has one element for each time that the parameter is given.
   template <class T = std::string>
   T parameter(std::string_view name) const {
     return decoded<T>(encoded_parameter(detail::route_type<T>(), name));
@@ -291,9 +289,6 @@ class Routes {
   /// get at most half of each.
   unsigned threads_max = 64;
   unsigned waiting_max = 1024;
-  /// Makes the routes speak the JSON that web clients expect, in which every string is a string (docs/routes.md#the-webs-json).
-  /// New programs should set it. Without it, routes also accept and return the spellings that are meant for operators.
-  bool uses_web_json = false;
 
  private:
   friend class http::Application;

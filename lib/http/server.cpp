@@ -416,8 +416,7 @@ Result<void> start_server(DB& db, HttpOptions options, std::unique_ptr<const App
       Admit::anyone);
   if (!served) return served;
   detail::mark_http_service(db.streams(), 'G');
-  if (server->application && server->application->settings().uses_web_json)
-    detail::Host(db).require_utf8_from_end_users();
+  if (server->application) detail::Host(db).require_utf8_from_end_users();
   return {};
 }
 

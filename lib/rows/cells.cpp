@@ -96,8 +96,7 @@ bool is_plain_text(std::string_view bytes) {
   return is_utf8(bytes) && bytes.find('\0') == bytes.npos && !bytes_in_cell(bytes);
 }
 
-CellReader::CellReader(const Reading& how, Ambiguities& ambiguities, bool expects_point)
-    : how_(how), ambiguities_(ambiguities), expects_point_(expects_point) {}
+CellReader::CellReader(const Reading& how, bool expects_point) : how_(how), expects_point_(expects_point) {}
 
 CellReader::Field& CellReader::field_of(const TypeTree& type, std::string_view column) {
   if (const auto known = fields_.find(&type); known != fields_.end()) return known->second;
@@ -106,7 +105,10 @@ CellReader::Field& CellReader::field_of(const TypeTree& type, std::string_view c
   if (const std::string_view mark = choice_for(how_.decimals, is_column); !mark.empty()) field.decimal_mark = mark[0];
   const std::string_view unit = is_temporal(field.scalar.kind()) ? choice_for(how_.time_units, is_column) : "";
   if (!unit.empty() && unit != "stored") field.unit = unit == "s" ? 9 : unit == "ms" ? 6 : unit == "us" ? 3 : 0;
-  field.has_stored_units = unit == "stored" || std::ranges::any_of(how_.minor_unit_columns, is_column);
+  const bool is_coded = is_temporal(field.scalar.kind()) || field.scalar.kind() == Kind::enumeration;
+  field.is_literal = std::ranges::any_of(how_.literal_columns, is_column);
+  field.has_stored_units = unit == "stored" || (is_coded && how_.has_stored_numbers && !field.unit) ||
+                           std::ranges::any_of(how_.minor_unit_columns, is_column);
   field.has_amounts = field.decimal_mark != '\0' || field.scalar.type().scale == 0U;
   field.is_hex = std::ranges::any_of(how_.hex_columns, is_column);
   return fields_.emplace(&type, std::move(field)).first->second;
@@ -118,25 +120,22 @@ bool CellReader::is_null_text(const Field& field, std::string_view word) {
   return word.empty() || word == "\\N";
 }
 
-bool CellReader::is_nothing(Field& field, const Cell& cell) {
+bool CellReader::is_nothing(const Field& field, const Cell& cell) const {
   if (!field.scalar.is_optional()) return false;
   if (cell.form == Cell::Form::json) return cell.text == "null";
   if (cell.form == Cell::Form::null) return true;
   if (field.scalar.kind() != Kind::text) return is_null_text(field, cell.text);
   if (!how_.nulls.empty() || !cell.text.empty()) return false;
-  (cell.form == Cell::Form::quoted ? field.has_quoted_blank : field.has_bare_blank) = true;
-  if (field.has_quoted_blank && has_bare_cells && !how_.format) {
-    ambiguities_.warn_or_refuse(field.has_bare_blank, "quotes", field.column, [&] {
-      return fmt::format(
-          R"("" in the column {} counts as no value, which --format exact-csv confirms. For an empty text, as databases mean it, add --format plain-csv)",
-          field.column);
-    });
-  } else if (may_be_postgres) {
-    ambiguities_.warn("empty", field.column, [&] {
-      return fmt::format(
-          "an empty cell in the column {} counts as no value. If PostgreSQL has written it, add --format postgres",
-          field.column);
-    });
+  if (cell.form == Cell::Form::quoted && has_bare_cells && !how_.format) {
+    throw InputError(
+        R"("" in the column {} may be an empty text, as databases mean it, or no value. Add --format plain-csv for the first, or --format exact-csv)",
+        field.column);
+  }
+  if (may_be_postgres) {
+    throw InputError(
+        "an empty cell in the column {} may be an empty text or no value. If PostgreSQL has written it, add --format "
+        "postgres, and otherwise --escapes no",
+        field.column);
   }
   return true;
 }
@@ -157,20 +156,22 @@ std::string_view CellReader::text_of(const Field& field, const Cell& cell) {
   const bool is_from_database = how_.format == Format::postgres || how_.format == Format::plain_csv;
   if (auto bytes = bytes_in_cell(text); bytes && !(is_from_database && is_plain_text(*bytes)))
     return decoded_ = std::move(*bytes);
-  if (cell.form != Cell::Form::bare) return text;
-  if (has_prefix(text, "\\x") && bytes_of_bytea(text)) {
-    ambiguities_.warn("hex", field.column,
-                      [&] { return about("is stored as this text. If it is a bytea, name its column with --hex"); });
-  } else if (text == "\\N" && may_be_postgres && !how_.has_escapes) {
-    ambiguities_.warn_or_refuse(true, "null", field.column, [&] {
-      return about(
-          "counts as this text, which --escapes no confirms. If it is PostgreSQL's NULL, add --format postgres");
-    });
-  } else if (how_.nulls.empty() && !how_.has_escapes &&
-             (text == "\\N" || (field.scalar.is_optional() && (text == "NULL" || text == "NA")))) {
-    ambiguities_.warn("null", field.column, [&] {
-      return about(fmt::format("is stored as this text. For no value, add --null '{}'", text));
-    });
+  if (cell.form != Cell::Form::bare || field.is_literal) return text;
+  const bool looks_like_hex = has_prefix(text, "\\x") || (field.scalar.type().is_blob && has_prefix(text, "0x"));
+  if (looks_like_hex && bytes_of_bytea(text)) {
+    throw CellError("{}",
+                    about(fmt::format("may be bytes in hexadecimal digits. Add --hex {0} for those, or --literal {0} "
+                                      "for this text",
+                                      shown(field.column))));
+  }
+  if (text == "\\N" && may_be_postgres && !how_.has_escapes)
+    throw CellError("{}",
+                    about("may be PostgreSQL's NULL. Add --format postgres for that, or --escapes no for this text"));
+  if (how_.nulls.empty() && !how_.has_escapes &&
+      (text == "\\N" || (field.scalar.is_optional() && (text == "NULL" || text == "NA")))) {
+    throw CellError(
+        "{}", about(fmt::format("may stand for no value. Add --null '{}' for that, or --literal {} for this text", text,
+                                shown(field.column))));
   }
   return text;
 }
@@ -197,12 +198,19 @@ void CellReader::read_json(const TypePlace& place, std::string_view subject, Jso
   const auto spelling = [this](const TypePlace& inner, JsonView one, ValueWriter& to) {
     return read_spelling(inner, one, to);
   };
-  const auto done = encoding::encode_json(place, value, {.subject = subject, .read_spelling = spelling}, out);
+  const encoding::ValueSource source{
+      .subject = subject,
+      .sender = how_.has_stored_numbers ? encoding::Sender::stored_numbers : encoding::Sender::operator_,
+      .read_spelling = spelling,
+      .normalized_name = normalized_name};
+  const auto done = encoding::encode_json(place, value, source, out);
   if (!done) throw CellError("{}", done.error().message());
 }
 
 bool CellReader::read_spelling(const TypePlace& place, JsonView value, ValueWriter& out) {
   if (is_whole_ && place.depth == 1 && !place.type.field.empty()) column_ = place.type.field;
+  if (value.is_object() && value.bytes() && !how_.has_stored_numbers && Scalar(place.type).is_floating())
+    throw CellError("the column {} has a number as bytes, as exports before 2.0 did. Add --stored-numbers", column_);
   if (!value.is_string() && !value.is_number()) return false;
   Field& field = field_of(place.type, column_);
   const Kind kind = field.scalar.kind();
@@ -244,10 +252,11 @@ void CellReader::read_text_cell(const TypePlace& place, Field& field, std::strin
   if (kind == Kind::date || kind == Kind::time) {
     if (!is_plain_number(text, true))
       return scalar.read(text, out) ? void() : or_input_error(scalar.read(in_iso_order(text, how_.dates), out));
-    if (field.unit || field.has_stored_units) return read_number(field, text, out);
-    if (kind == Kind::date && text.size() == 8) return or_input_error(scalar.read(in_iso_order(text, {}), out));
-    throw InputError("{}. If it counts from 1970, add --time-unit with s, ms, us or ns", scalar.expectation());
+    if (kind == Kind::date && text.size() == 8 && !field.unit && !field.has_stored_units)
+      return or_input_error(scalar.read(in_iso_order(text, {}), out));
+    return read_number(field, text, out);
   }
+  if (kind == Kind::enumeration && scalar.read(text, out)) return;
   if (is_plain_number(text, field.decimal_mark == '.')) return read_number(field, text, out);
   const bool is_number = kind == Kind::enumeration ? text.find_first_of("+-0123456789") == 0
                          : kind == Kind::duration
@@ -294,7 +303,6 @@ void CellReader::read_nested(const TypePlace& place, const Field& field, std::st
 void CellReader::read_json_number(Field& field, std::string_view digits, ValueWriter& out) {
   const Scalar& scalar = field.scalar;
   if (scalar.kind() == Kind::boolean) return read_boolean_cell(scalar, digits, out);
-  if (is_temporal(scalar.kind())) check_time_number(field, digits);
   const std::optional<Int128> integer = encoding::integer_of_text(digits);
   if (scalar.kind() == Kind::decimal && !field.has_stored_units) {
     check_amount(field, digits);
@@ -315,48 +323,14 @@ void CellReader::read_json_number(Field& field, std::string_view digits, ValueWr
   read_number(field, is_plain_number(digits, true) ? std::string(digits) : std::to_string(*whole), out);
 }
 
-/// Refuses an integer for a decimal field if it is ambiguous. In an export, it may count the smallest unit, such as
-/// cents, if the export was made before the field became a decimal, or by release 1.1.
-void CellReader::check_amount(Field& field, std::string_view digits) const {
+/// Refuses an integer for a decimal field, unless an option or an earlier decimal point has shown what the column counts.
+void CellReader::check_amount(Field& field, std::string_view digits) {
   if (field.has_amounts || digits == "0") return;
-  (is_plain_number(digits, false) ? field.has_integers : field.has_amounts) = true;
-  if (!field.has_amounts && (is_whole_ || has_export_header))
+  field.has_amounts = !is_plain_number(digits, false);
+  if (!field.has_amounts)
     throw InputError(
         "may be an amount or a count of the smallest unit. Add --decimal . for amounts, or else --minor-units {}",
         field.column);
-}
-
-void CellReader::finish() const {
-  for (const auto& [type, field] : fields_) {
-    if (!field.has_integers || field.has_amounts) continue;
-    how_.remark(
-        fmt::format("Warning: the column {0} has only integers, which are read as whole amounts; --decimal . confirms "
-                    "that. If they count cents, import again with --minor-units {0}.",
-                    field.column));
-  }
-}
-
-/// Checks that a number is plausible as a date or a time. An export has the stored numbers, both in JSON lines and in
-/// the JSON within a cell. Other files may use any unit.
-void CellReader::check_time_number(const Field& field, std::string_view digits) {
-  if (field.unit || field.has_stored_units || nested_text_depth_ > 0 || (is_whole_ && !ambiguities_.is_from_tool))
-    return;
-  const Scalar& scalar = field.scalar;
-  const Int128 number = encoding::integer_of_text(digits).value_or(read_decimal(digits, 0).value_or(0));
-  constexpr std::string_view advice = "Add --time-unit with s, ms, us, ns or stored; pandas writes ms";
-  if (scalar.kind() == Kind::date ? !scalar.has_meaning(number) || number < 0 || number > 99991231
-                                  : scalar.kind() == Kind::time && !encoding::date_of_time(number * scalar.tick()))
-    throw InputError("is no date or time in the unit of its type. {}", advice);
-  if (scalar.kind() == Kind::date || number == 0) return;
-  const bool is_near_1970 = scalar.kind() == Kind::time && number / 100'000'000 != 0 &&
-                            number * scalar.tick() / encoding::day_nanoseconds / 365 == 0;
-  if (is_near_1970 && ambiguities_.is_from_tool)
-    throw InputError("would be a time around 1970 in the unit of its type. {}", advice);
-  if (scalar.tick() == 1'000'000 && !is_near_1970) return;
-  ambiguities_.warn("unit", field.column, [&] {
-    return fmt::format("the numbers in the column {} count units of {} s, as their type does{}. {}", field.column,
-                       scalar.type().number, is_near_1970 ? ", which gives times around 1970" : "", advice);
-  });
 }
 
 void CellReader::read_number(Field& field, std::string_view digits, ValueWriter& out) {
@@ -365,17 +339,20 @@ void CellReader::read_number(Field& field, std::string_view digits, ValueWriter&
   const auto has_meaning = [&] { return scalar.has_meaning(encoding::integer_of_text(digits).value_or(0)); };
   if (field.unit && !(kind == Kind::date && digits.size() == 8 && has_meaning()))
     return or_input_error(scalar.read_nanoseconds(nanoseconds_of(digits, *field.unit), out));
+  if (is_temporal(kind) && !field.has_stored_units && !(kind == Kind::date && field.unit) &&
+      !(kind == Kind::duration && digits == "0"))
+    throw InputError(
+        "is a number without a unit. Add --time-unit with s, ms, us or ns; pandas writes ms. For an export of "
+        "a release before 2.0, add --stored-numbers");
+  if (kind == Kind::enumeration && !field.has_stored_units)
+    throw InputError("{}. If the file has their numbers, as exports before 2.0 do, add --stored-numbers",
+                     scalar.expectation());
   if (kind == Kind::decimal && !field.has_stored_units)
     return check_amount(field, digits), or_input_error(scalar.read(digits, out));
   if (kind == Kind::decimal && !is_plain_number(digits, false))
     throw InputError("is no integer, so leave this column out of --minor-units");
   if (!scalar.is_floating() && !is_plain_number(digits, false)) digits = whole_part(field, digits);
   or_input_error(scalar.read_stored(digits, out));
-  if ((kind != Kind::enumeration && kind != Kind::date) || has_meaning()) return;
-  ambiguities_.warn("meaning", field.column, [&] {
-    return fmt::format("{} in the column {} is stored, but is no {}", digits, field.column,
-                       kind == Kind::date ? "date" : "enumerator of its type");
-  });
 }
 
 std::string_view CellReader::whole_part(const Field& field, std::string_view digits) {
@@ -383,15 +360,14 @@ std::string_view CellReader::whole_part(const Field& field, std::string_view dig
     throw InputError("has an exponent, so a spreadsheet may have rounded it. Save all its digits");
   const std::string_view whole = digits.substr(0, digits.find('.')), fraction = digits.substr(whole.size());
   if (fraction.find_first_not_of(".0") != fraction.npos) throw InputError("must be a whole number");
-  const auto about = [&](std::string_view rest) {
-    return fmt::format("{} in the column {} is stored as the integer {}. {}", digits, field.column, whole, rest);
-  };
-  if (fraction.size() > 2)
-    ambiguities_.warn("cents", field.column,
-                      [&] { return about("If the field counts cents, declare it as model::Decimal<2>"); });
-  if (encoding::integer_of_text(whole).value_or(0) / exact_integer_end != 0)
-    ambiguities_.warn("rounded", field.column,
-                      [&] { return about("It may have been rounded; in pandas, use the type Int64"); });
+  if (fraction.size() > 2 && !field.is_literal)
+    throw InputError(
+        "looks like an amount, but the field is an integer. If that counts cents, declare it as a decimal. "
+        "To store {}, add --literal {}",
+        whole, shown(field.column));
+  if (encoding::integer_of_text(whole).value_or(0) / exact_integer_end != 0 && !field.is_literal)
+    throw InputError("may have been rounded; in pandas, use the type Int64. To store {}, add --literal {}", whole,
+                     shown(field.column));
   return whole;
 }
 
@@ -411,12 +387,10 @@ char CellReader::decimal_mark(Field& field, std::string_view digits) {
       throw InputError("may have a decimal mark or a separator of thousands. Add --decimal . or --decimal ,{}",
                        may_be_postgres ? tools_with_escapes : "");
     if (!is_whole && first_mark_ != '\0' && first_mark_ != digits[last]) {
-      ambiguities_.warn("mark", field.column, [&] {
-        return fmt::format(
-            "{0} in the column {1} is read as {2}, and another column has the decimal mark '{3}'. --decimal '{1}=.' or "
-            "'{1}=,' decides",
-            digits, field.column, mark == digits[last] ? "a fraction" : "thousands", first_mark_);
-      });
+      throw InputError(
+          "may have a decimal mark or a separator of thousands, because another column has the mark '{0}'. "
+          "Add --decimal '{1}=.' or --decimal '{1}=,'",
+          first_mark_, field.column);
     }
   }
   if (first_mark_ == '\0') first_mark_ = mark;

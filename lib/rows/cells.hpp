@@ -8,13 +8,16 @@
 #include <unordered_map>
 
 #include "encoding/typed_value.hpp"
-#include "rows/ambiguities.hpp"
+#include "rows/errors.hpp"
+#include "rows/text_input.hpp"
 
 namespace flotilla::detail::rows {
 
 using encoding::JsonView;
 using encoding::Scalar;
 using encoding::TypePlace;
+
+inline constexpr auto tools_with_escapes = " (PostgreSQL's COPY needs --format postgres, and jq's @tsv --escapes yes)";
 
 struct Cell {
   /// `null` is a marker that the options name, and `json` is valid JSON.
@@ -44,18 +47,16 @@ class CellReader {
     bool has_stored_units = false;
     bool is_hex = false;
     bool has_amounts = false;  ///< an option or a decimal point has shown that the numbers are not cents
-    bool has_integers = false;
-    bool has_bare_blank = false;
-    bool has_quoted_blank = false;
+    bool is_literal = false;   ///< cells mean what they say, even if another program would write something else so
   };
 
   /// With `expects_point`, 1.234 is a fraction unless its column has shown otherwise.
-  CellReader(const Reading& how, Ambiguities& ambiguities, bool expects_point);
+  CellReader(const Reading& how, bool expects_point);
 
   /// Returns the state for this place in a type. The reference is valid for as long as this reader is.
   Field& field_of(const TypeTree& type, std::string_view column);
   /// Whether the cell stands for an empty optional.
-  bool is_nothing(Field& field, const Cell& cell);
+  bool is_nothing(const Field& field, const Cell& cell) const;
   /// Encodes the cell. Requires: is_nothing() is false for it.
   void read(const TypePlace& place, Field& field, const Cell& cell, ValueWriter& out);
   /// Returns the bytes of a text, which are valid until the next call.
@@ -63,12 +64,8 @@ class CellReader {
   /// Encodes a whole key or row from one JSON value, as a line of an export has it.
   Bytes read_whole(const TypeTree& type, std::string_view name, JsonView value);
 
-  /// Gives the warnings that can only be decided once the whole file is read.
-  void finish() const;
-
   // The CSV reader sets these:
   bool has_bare_cells = false;  ///< in the present record
-  bool has_export_header = false;
   bool may_be_postgres = false;
 
  private:
@@ -79,14 +76,12 @@ class CellReader {
   void read_nested(const TypePlace& place, const Field& field, std::string_view text, ValueWriter& out);
   void read_json_number(Field& field, std::string_view digits, ValueWriter& out);
   void read_number(Field& field, std::string_view digits, ValueWriter& out);
-  void check_amount(Field& field, std::string_view digits) const;
-  void check_time_number(const Field& field, std::string_view digits);
-  std::string_view whole_part(const Field& field, std::string_view digits);
+  static void check_amount(Field& field, std::string_view digits);
+  static std::string_view whole_part(const Field& field, std::string_view digits);
   char decimal_mark(Field& field, std::string_view digits);
   static bool is_null_text(const Field& field, std::string_view word);
 
   const Reading& how_;
-  Ambiguities& ambiguities_;
   const bool expects_point_;
   std::unordered_map<const TypeTree*, Field> fields_;
   char first_mark_ = '\0';  ///< the first decimal mark that was found in any column

@@ -234,6 +234,7 @@ void check_column_options(const Reading& how, const std::vector<std::string>& na
   check("--decimal", how.decimals, true);
   check("--time-unit", how.time_units, true);
   check("--hex", how.hex_columns, false);
+  check("--literal", how.literal_columns, false);
   check("--minor-units", how.minor_unit_columns, false);
 }
 

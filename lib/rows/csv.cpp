@@ -141,22 +141,17 @@ struct Header {
 
 class CsvReader {
  public:
-  CsvReader(TextInput& in, const Reading& how)
-      : in_(in), how_(how), table_(find_recorded(how, how.table)), ambiguities_(in, how) {}
+  CsvReader(TextInput& in, const Reading& how) : in_(in), how_(how), table_(find_recorded(how, how.table)) {}
 
   void read(const Take& take) {
     ColumnMapping mapping(how_, table_, read_header());
     check_header(mapping);
     if (how_.columns.empty()) in_.consume(size_);
     // By default, tools such as a database's client write neither a header nor a byte order mark.
-    ambiguities_.is_from_tool = !how_.columns.empty() && !how_.format && !in_.had_byte_order_mark();
+    const bool is_from_tool = !how_.columns.empty() && !how_.format && !in_.had_byte_order_mark();
     may_have_escapes_ = dialect_.delimiter == '\t' && has_only_escapes(in_.rest());
-    CellReader reader(how_, ambiguities_,
-                      dialect_.delimiter == ',' || dialect_.has_escapes || how_.format == Format::plain_csv);
-    reader.has_export_header = dialect_.delimiter == ',' && how_.columns.empty() &&
-                               (std::ranges::equal(mapping.names(), columns_of(table_), {}, {}, &Column::name) ||
-                                std::ranges::equal(mapping.names(), exported_columns(table_), {}, {}, &Column::name));
-    reader.may_be_postgres = may_have_escapes_ && ambiguities_.is_from_tool && how_.has_escapes != false;
+    CellReader reader(how_, dialect_.delimiter == ',' || dialect_.has_escapes || how_.format == Format::plain_csv);
+    reader.may_be_postgres = may_have_escapes_ && is_from_tool && how_.has_escapes != false;
     for (std::uint64_t count = 0; skip_comments(), next(); in_.consume(size_)) {
       if (is_skipped_record()) continue;
       check_width(mapping);
@@ -169,7 +164,6 @@ class CsvReader {
       table_ == nullptr ? fill_plain(count++, mapping, reader, row) : mapping.encode(count++, cells_, reader, row);
       value_or_throw(take(std::move(row)));
     }
-    reader.finish();
   }
 
  private:
@@ -191,28 +185,12 @@ class CsvReader {
     }
   }
 
-  /// Warns of, or refuses, ambiguous quotes. With tabs or bars as delimiters, spreadsheets use quotes to enclose a
-  /// cell, whereas in a database's output they are part of the text.
-  void check_quotes() {
-    has_bare_text_.resize(cells_.size());
-    for (std::size_t at = 0; at < cells_.size(); ++at) {
-      const auto& [text, form] = cells_[at];
-      if (form == Cell::Form::bare && !text.empty()) has_bare_text_[at] = true;
-      if (form != Cell::Form::quoted) continue;
-      const bool has_delimiter = text.find(dialect_.delimiter) != text.npos;
-      if (has_delimiter && text.find_first_of("\r\n") != text.npos)
-        throw InputError(
-            "these quotes may enclose one cell, or be text in several rows. Add --quotes yes or --quotes no{}",
-            advice_for_tabs());
-      const auto sentence = [this] {
-        return fmt::format(
-            "the quotes around a cell count as no part of it, which --quotes yes confirms. To keep them, add --quotes "
-            "no{}",
-            dialect_.delimiter == '\t' ? tools_with_escapes : "");
-      };
-      const bool needs_them = has_delimiter || text.find_first_of("\"\r\n") != text.npos;
-      ambiguities_.warn_or_refuse(!needs_them && has_bare_text_[at], "enclosed", {}, sentence);
-    }
+  /// With tabs or bars as delimiters, spreadsheets use quotes to enclose a cell, whereas in a database's output they are part of the
+  /// text.
+  void check_quotes() const {
+    if (std::ranges::count(cells_, Cell::Form::quoted, &Cell::form) == 0) return;
+    throw InputError("these quotes may enclose a cell, or be a part of its text. Add --quotes yes or --quotes no{}",
+                     advice_for_tabs());
   }
 
   void interpret(Cell& cell) {
@@ -222,12 +200,11 @@ class CsvReader {
     } else if (dialect_.has_escapes) {
       if (cell.text.find('\\') != std::string_view::npos) cell.text = texts_.emplace_back(without_escapes(cell.text));
     } else if (dialect_.delimiter == '\t' && is_bare && !how_.has_escapes && looks_escaped(cell.text)) {
-      ambiguities_.warn_or_refuse(may_have_escapes_, "escapes", {}, [&] {
-        return fmt::format(
-            "the backslashes in {} count as text, which --escapes no confirms. For PostgreSQL's COPY, add --format "
-            "postgres; for jq's @tsv, add --escapes yes",
-            shown(cell.text));
-      });
+      throw InputError(
+          "the backslashes in {} may begin escapes. Add --format postgres for PostgreSQL's COPY, --escapes yes for "
+          "jq's "
+          "@tsv, or --escapes no if they are text",
+          shown(cell.text));
     }
     if (cell.text.starts_with('\'') && needs_apostrophe(cell.text)) remove_apostrophe(cell);
   }
@@ -385,10 +362,8 @@ class CsvReader {
   const Reading& how_;
   const model::RecordedTable* const table_;
   Dialect dialect_{.has_quotes = how_.has_quotes.value_or(true), .has_escapes = how_.has_escapes.value_or(false)};
-  Ambiguities ambiguities_;
   std::vector<TypeTree> plain_types_;  ///< for each column of a plain table
   std::size_t width_ = 0;
-  std::vector<bool> has_bare_text_;  ///< for each column
   bool may_have_escapes_ = false;
   std::string header_text_;
   bool has_met_apostrophe_ = false;

@@ -71,17 +71,7 @@ Bytes bytes_of(std::string_view raw) {
 class JsonReader {
  public:
   JsonReader(TextInput& in, const Reading& how)
-      : in_(in),
-        how_(how),
-        ambiguities_(in, how),
-        cells_(how, ambiguities_, true),
-        table_(find_recorded(how, how.table)),
-        unseen_(how.ignored_columns) {
-    // pandas writes its records as one line without spaces.
-    ambiguities_.is_from_tool = in.rest().starts_with(R"([{")") &&
-                                trimmed(in.rest()).find('\n') == std::string_view::npos &&
-                                in.rest().find(R"(":)") != in.rest().find(R"(": )");
-  }
+      : in_(in), how_(how), cells_(how, true), table_(find_recorded(how, how.table)), unseen_(how.ignored_columns) {}
 
   void read(const Take& take) {
     for (std::size_t size = 0; find_object(); in_.consume(size), ++count_) {
@@ -91,7 +81,6 @@ class JsonReader {
       if (std::ranges::count(how_.skipped_tables, row.table) == 0) value_or_throw(take(std::move(row)));
     }
     if (is_in_array_) throw InputError("the file ends within its array, so it may be cut off");
-    cells_.finish();
     for (const std::string& name : unseen_)
       how_.remark(fmt::format(
           "Warning: --ignore-column names {}, but no row has it. If it is misspelled, that column was not left out.",
@@ -182,11 +171,10 @@ class JsonReader {
 
   Bytes plain_key(std::string_view raw) {
     if (raw == "null") throw InputError("the key is null");
-    if (raw.starts_with('{') && !JsonView(raw).bytes())
-      ambiguities_.warn("object", {}, [&] {
-        return fmt::format("the key {} is an object, and is stored as this text. --key-column chooses another",
-                           shown(raw));
-      });
+    if (raw.starts_with('{') && !JsonView(raw).bytes() && how_.key_columns.empty())
+      throw InputError(
+          "the key {} is an object. Name its column with --key-column to store it as this text, or choose another",
+          shown(raw));
     return bytes_of(raw);
   }
 
@@ -229,10 +217,9 @@ class JsonReader {
     }
     const auto position = has_whole_rows_ == true ? std::nullopt : mapping_->value_position();
     if (!position && has_whole_rows_ == false) {
-      ambiguities_.warn("shape", {}, [] {
-        return "from here on, rows are stored as objects, and before as their field `value`. For one shape, add "
-               "--whole-rows or --value-column value";
-      });
+      throw InputError(
+          "this row has more fields than those before, which were stored as their field `value`. For one "
+          "shape, add --whole-rows or --value-column value");
     }
     has_whole_rows_ = !position;
     std::string record = "{";
@@ -246,7 +233,6 @@ class JsonReader {
 
   TextInput& in_;
   const Reading& how_;
-  Ambiguities ambiguities_;
   CellReader cells_;
   const model::RecordedTable* const table_;
   std::vector<std::string> unseen_;  ///< the ignored columns that no row has had

@@ -120,7 +120,7 @@ std::string without_escapes(std::string_view text) {
 }
 
 std::optional<std::string> bytes_of_bytea(std::string_view text) {
-  take_prefix(text, "\\x");
+  if (!take_prefix(text, "\\x") && !take_prefix(text, "0x")) take_prefix(text, "0X");
   return bytes_of_hex(text);
 }
 

@@ -1,6 +1,5 @@
 // Writes stored key-value pairs in the formats that read() can import.
 #include <algorithm>
-#include <cmath>
 
 #include "encoding/text.hpp"
 #include "encoding/typed_json.hpp"
@@ -47,7 +46,6 @@ class CsvWriter {
   CsvWriter(const Writing& how, std::vector<Column> columns)
       : how_(how),
         is_plain_(how.format == Format::plain_csv),
-        style_(is_plain_ || !how.recorded ? JsonStyle::readable : how.recorded->style()),
         columns_(std::move(columns)),
         key_columns_(std::ranges::count(columns_, true, &Column::is_of_key)),
         tag_(how.recorded ? how.recorded->tagged({}) : "") {
@@ -143,7 +141,7 @@ class CsvWriter {
     for (std::string_view name; size > 0; --size) {
       const auto part = in.text(name) ? std::ranges::find(parts, name, &TypeTree::field) : parts.end();
       const std::string_view before = in.rest();
-      if (part == parts.end() || !encoding::append_json({*part, &here}, in, style_, ignored)) return std::nullopt;
+      if (part == parts.end() || !encoding::append_json({*part, &here}, in, ignored)) return std::nullopt;
       values[part - parts.begin()] = before.substr(0, before.size() - in.rest().size());
     }
     ValueWriter out;
@@ -157,30 +155,14 @@ class CsvWriter {
     if (std::string_view bytes; scalar.kind() == Kind::text)
       return in.text(bytes) && (add_text(bytes, scalar.is_optional(), text), true);
     is_blank_ = false;
-    if (has_text(scalar, in)) {
+    if (scalar.kind() != Kind::none) {
       const std::size_t begin = text.size();
       if (!scalar.write(in, text, is_plain_ ? Scalar::Form::clock : Scalar::Form::usual)) return false;
       if (std::string_view(text).substr(begin) == how_.null) text.insert(begin, 1, '"') += '"';
       return true;
     }
-    if (std::int64_t number = 0; scalar.kind() != Kind::none && in.integer(number))
-      return text += fmt::format_int(number).c_str(), true;
     json_.clear();
-    if (!encoding::append_json(place, in, style_, json_)) return false;
-    if (style_ == JsonStyle::stored && json_.find_first_of("{\\") != std::string::npos) {
-      // These formats sort the names of an object, and have short escapes.
-      if (auto parsed = encoding::Document::from_json(json_, encoding::arguments_depth_max))
-        json_ = parsed->root().dump();
-    }
-    return append_cell(json_, text), true;
-  }
-
-  /// Whether the value is written as plain text. If not, the cell gets its JSON.
-  bool has_text(const Scalar& scalar, ValueReader in) const {
-    const Kind kind = scalar.kind();
-    if (kind == Kind::none || style_ == JsonStyle::readable) return kind != Kind::none;
-    if (double number = 0; kind == Kind::floating) return in.number(number) && std::isfinite(number);
-    return kind == Kind::uuid ? scalar.type().is_uuid : kind != Kind::enumeration && kind != Kind::duration;
+    return encoding::append_json(place, in, json_) && (append_cell(json_, text), true);
   }
 
   /// Texts always get quotes, because a spreadsheet may split at semicolons, and a formula may follow one.
@@ -198,7 +180,6 @@ class CsvWriter {
 
   Writing how_;
   bool is_plain_;
-  JsonStyle style_;
   std::vector<Column> columns_;
   std::vector<Scalar> scalars_;
   std::size_t key_columns_;

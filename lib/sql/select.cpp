@@ -65,7 +65,8 @@ bool write_field(const Column& field, const Datum& value, ValueWriter& out) {
   std::string bytes;
   if (!field.read_bytes(value, bytes)) return false;
   if (field.kind == Column::Kind::json) {
-    const Result<Bytes> encoded = encoding::encode_word(field.type, bytes, {.subject = field.name});
+    const Result<Bytes> encoded =
+        encoding::encode_word(field.type, bytes, {.subject = field.name, .sender = encoding::Sender::operator_});
     if (!encoded) refuse(encoded.error().message());
     return out.encoded(*encoded), true;
   }

@@ -67,13 +67,19 @@ std::string sql_json_of(const sql::Value& value) {
   return digits.find_first_of(".e") == std::string::npos ? digits + ".0" : digits;
 }
 
-/// Spells a cell of a column of this type. A decimal has no exponent, and all the places that the type names.
+/// Spells a cell of a column of this type. As in a row, a decimal is a string with all of its places, and so is an
+/// integer that JavaScript would round.
 std::string sql_cell_json(const sql::Value& value, std::string_view type) {
+  constexpr std::int64_t rounded = std::int64_t{1} << 53;
+  const auto* const integer = std::get_if<std::int64_t>(&value);
+  if (integer != nullptr && (*integer >= rounded || *integer <= -rounded) &&
+      (type == "integer" || type == "unsigned" || type == "number"))
+    return fmt::format(R"("{}")", *integer);
   std::size_t places = 0;
   if (!encoding::take_prefix(type, "decimal(") || !detail::integer_of(encoding::take_digits(type), places))
     return sql_json_of(value);
   std::string digits;
-  if (const auto* const integer = std::get_if<std::int64_t>(&value)) {
+  if (integer != nullptr) {
     digits = std::to_string(*integer);
   } else if (const auto* const real = std::get_if<double>(&value); real != nullptr && std::isfinite(*real)) {
     std::array<char, 400> buffer{};
@@ -83,10 +89,10 @@ std::string sql_cell_json(const sql::Value& value, std::string_view type) {
   } else {
     return sql_json_of(value);
   }
-  if (places == 0) return digits;
+  if (places == 0) return '"' + digits + '"';
   if (digits.find('.') == std::string::npos) digits += '.';
   digits.resize(std::max(digits.size(), digits.find('.') + 1 + places), '0');
-  return digits;
+  return '"' + digits + '"';
 }
 
 std::string sql_json_list(const auto& items, const auto& json_of) {

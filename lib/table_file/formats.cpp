@@ -40,7 +40,8 @@ Bytes reverted(const Formats& formats, std::size_t from, std::string_view row) {
 Bytes default_in(const Object& edit, const TypeTree& field) {
   if (field.kind == "optional" && !edit.find("default")) return Bytes(no_value);
   const JsonView given = edit.at("default");
-  const auto value = encoding::encode_json(field, given, {.subject = "the default", .needs_names = true});
+  const auto value =
+      encoding::encode_json(field, given, {.subject = "the default", .sender = encoding::Sender::operator_});
   if (!value) throw Mistake(given, value.error().message());
   return recoded(field, *value);
 }

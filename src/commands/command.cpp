@@ -190,6 +190,8 @@ std::vector<CommandInfo> Commands::describe() const {
     for (const auto& [version, command] : versions) {
       if (command.types) info.types = command.types;
     }
+    const bool is_standard = detail::Declarations::of(*this).table_commands.contains(name);
+    info.answers_yes_or_no = is_standard && name != "put" && name != "cas" && name != "noop";
   }
   return all;
 }

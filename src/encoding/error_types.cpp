@@ -25,14 +25,14 @@ class ErrorTypes {
     return type && types_[std::string(name)].emplace(meaning, std::move(*type)).second;
   }
 
-  std::optional<std::string> show(const detail::ErrorParts& error, detail::JsonStyle style) const {
+  std::optional<std::string> show(const detail::ErrorParts& error) const {
     const Bytes fields = typed_argument(error.json);
     const std::shared_lock lock(mutex_);
     const auto candidates = types_.find(error.name);
     if (candidates == types_.end()) return std::nullopt;
     std::optional<std::string> shown;
     for (const auto& [meaning, type] : candidates->second) {
-      std::optional<std::string> text = detail::json_of_value(type, fields, style);
+      std::optional<std::string> text = detail::json_of_value(type, fields);
       if (text && shown && text != shown) return std::nullopt;
       if (text) shown = std::move(text);
     }
@@ -57,9 +57,9 @@ bool detail::register_error_type(std::string_view name, const std::string& meani
   return ErrorTypes::of_process().add(name, meaning);
 }
 
-std::optional<std::string> encoding::named_fields_of(const Error& error, detail::JsonStyle style) {
+std::optional<std::string> encoding::named_fields_of(const Error& error) {
   const std::optional<detail::ErrorParts> parts = detail::parts_of_error(error);
-  return parts ? ErrorTypes::of_process().show(*parts, style) : std::nullopt;
+  return parts ? ErrorTypes::of_process().show(*parts) : std::nullopt;
 }
 
 }  // namespace flotilla

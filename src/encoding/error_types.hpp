@@ -11,6 +11,6 @@ namespace flotilla::encoding {
 
 /// Returns a JSON object. The result is nullopt if the error is not typed, if this program has no type for it, or if two of its types
 /// have that name and would show it differently. Thread: any.
-std::optional<std::string> named_fields_of(const Error& error, detail::JsonStyle style);
+std::optional<std::string> named_fields_of(const Error& error);
 
 }  // namespace flotilla::encoding

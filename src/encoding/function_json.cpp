@@ -85,8 +85,8 @@ bool names_arguments(const model::Function& function, const encoding::JsonView& 
 }
 
 /// Returns the values of an object in the order of the parameters. An optional one may be left out.
-Result<std::vector<encoding::JsonView>> in_order_of_names(const model::Function& function,
-                                                          const encoding::JsonView& object) {
+Result<std::vector<std::optional<encoding::JsonView>>> in_order_of_names(const model::Function& function,
+                                                                         const encoding::JsonView& object) {
   const std::vector<std::string>& names = function.parameter_names;
   const auto wrong = [&](std::string_view name, std::string_view problem) {
     return fail(Errc::invalid_argument,
@@ -99,12 +99,10 @@ Result<std::vector<encoding::JsonView>> in_order_of_names(const model::Function&
     if (at == names.size()) return wrong(name, "is unknown");
     if (std::exchange(given[at], value)) return wrong(name, "is given twice");
   }
-  std::vector<encoding::JsonView> values;
   for (std::size_t at = 0; at < names.size(); ++at) {
     if (!given[at] && !function.parameters[at].starts_with("optional(")) return wrong(names[at], "is missing");
-    values.push_back(given[at].value_or(encoding::JsonView()));
   }
-  return values;
+  return given;
 }
 
 /// Encodes each of the `given` values with `encode(type, value, source)`.
@@ -125,18 +123,6 @@ Result<std::vector<Bytes>> encode_arguments(const model::Function& function, con
   return arguments;
 }
 
-Result<std::string> result_in_style(const model::Function& function, const Bytes& result, detail::JsonStyle style) {
-  if (!function.is_typed) return encoding::json(result);
-  if (function.result.empty() && result.empty()) return "null";
-  if (!function.result.empty()) {
-    const auto type = parsed_type(function, function.noted_result());
-    if (!type) return fail(type.error());
-    if (auto json = detail::json_of_value(**type, result, style)) return std::move(*json);
-  }
-  return fail(Errc::version_unsupported,
-              fmt::format("the result of {} is not of the type that it declares", encoding::json(function.name)));
-}
-
 }  // namespace
 
 Result<std::vector<Bytes>> model::arguments_from_json(const Function& function, std::string_view body) {
@@ -145,11 +131,12 @@ Result<std::vector<Bytes>> model::arguments_from_json(const Function& function, 
   auto parsed = encoding::Document::from_json(body, encoding::arguments_depth_max);
   if (!parsed) return fail(parsed.error());
   const encoding::JsonView root(body);
-  Result<std::vector<encoding::JsonView>> values;
+  Result<std::vector<std::optional<encoding::JsonView>>> values;
+  const bool is_by_name = root.is_object() && names_arguments(function, root);
   if (root.is_array()) {
     encoding::JsonView::Items items(root);
     for (encoding::JsonView item; items.next(item);) values->push_back(item);
-  } else if (root.is_object() && names_arguments(function, root)) {
+  } else if (is_by_name) {
     values = in_order_of_names(function, root);
   } else if (root.is_object() && detail::takes_one_structure(function)) {
     values->push_back(root);
@@ -159,7 +146,17 @@ Result<std::vector<Bytes>> model::arguments_from_json(const Function& function, 
                                                     takes_object ? ", or one object" : ""));
   }
   if (!values) return fail(values.error());
-  return encode_arguments(function, *values, [](const auto&... all) { return encoding::encode_json(all...); });
+  return encode_arguments(
+      function, *values, [is_by_name](const detail::TypeTree& type, const auto& value, const auto& source) {
+        // By name, null looks as if it cleared the value, as it does in a field. But it would stand for an absent one.
+        if (value && value->is_null() && type.kind == "optional" && type.parts[0].is_nullable && is_by_name)
+          return Result<Bytes>(
+              fail(Errc::invalid_argument,
+                   fmt::format(
+                       "the argument {} is a model::Patch. Leave it out to keep its value, or write [null] to clear it",
+                       source.parameter)));
+        return encoding::encode_json(type, value.value_or(encoding::JsonView()), source);
+      });
 }
 
 Result<std::vector<Bytes>> model::arguments_from_words(const Function& function,
@@ -200,15 +197,20 @@ Result<std::vector<Bytes>> encoding::arguments_from_plain_words(const CommandInf
 }
 
 Result<std::string> model::result_as_json(const Function& function, const Bytes& result) {
-  return result_in_style(function, result, detail::JsonStyle::stored);
-}
-
-Result<std::string> model::result_as_readable_json(const Function& function, const Bytes& result) {
-  return result_in_style(function, result, detail::JsonStyle::readable);
+  if (function.answers_yes_or_no()) return result.starts_with('\1') ? "true" : "false";
+  if (!function.is_typed) return encoding::json(result);
+  if (function.result.empty() && result.empty()) return "null";
+  if (!function.result.empty()) {
+    const auto type = parsed_type(function, function.noted_result());
+    if (!type) return fail(type.error());
+    if (auto json = detail::json_of_result(**type, result)) return std::move(*json);
+  }
+  return fail(Errc::version_unsupported,
+              fmt::format("the result of {} is not of the type that it declares", encoding::json(function.name)));
 }
 
 Bytes encoding::result_with_own_texts(const std::string& meaning, const Bytes& result) {
-  if (meaning.find('{') == std::string::npos) return result;
+  if (meaning.empty()) return result;
   const auto type = parsed_type({}, meaning);
   return type ? with_own_texts(**type, result) : result;
 }

@@ -7,7 +7,7 @@
 
 #include "encoding/meaning.hpp"
 #include "encoding/text.hpp"
-#include "encoding/typed_value.hpp"
+#include "encoding/typed_json.hpp"
 #include "flotilla/schema.hpp"
 
 namespace flotilla::detail {
@@ -70,6 +70,10 @@ std::string_view name_of_value(const TypeTree& type) {
   return type.field.empty() ? "the value" : std::string_view(type.field);
 }
 
+encoding::ValueSource source_for(const TypeTree& type) {
+  return {.subject = name_of_value(type), .sender = encoding::Sender::stored_numbers};
+}
+
 }  // namespace
 
 Result<TypeTree> runtime_type(std::string_view text) {
@@ -116,14 +120,14 @@ Result<CommandTypes> runtime_command_types(const std::vector<std::string>& param
 Result<Bytes> runtime_value_of_json(const TypeTree& type, std::string_view json) {
   const auto parsed = encoding::JsonView::parse(json);
   if (!parsed) return fail(parsed.error());
-  return encoding::encode_json(type, *parsed, {.subject = name_of_value(type)});
+  return encoding::encode_json(type, *parsed, source_for(type));
 }
 
 Result<std::string> json_of_runtime_value(const TypeTree& type, std::string_view value) {
-  std::optional<std::string> json = json_of_value(type, value);
+  std::optional<std::string> json = encoding::json_with_stored_numbers(type, value);
   if (!json)
     return fail(Errc::invalid_argument, fmt::format("{} is not encoded as its declared type", name_of_value(type)));
-  const auto checked = encoding::encode_json(type, encoding::JsonView(*json), {.subject = name_of_value(type)});
+  const auto checked = encoding::encode_json(type, encoding::JsonView(*json), source_for(type));
   if (!checked) return fail(checked.error());
   return std::move(*json);
 }

@@ -118,7 +118,7 @@ std::string Scalar::expectation() const {
   std::string names;
   for (const auto& [number, name] : type_->names) {
     if (names.size() > 200) return names + ", ...";
-    names += fmt::format("{}{} ({})", names.empty() ? "must be one of " : ", ", name, number);
+    names.append(names.empty() ? "must be one of " : ", ").append(name);
   }
   return names;
 }
@@ -126,9 +126,13 @@ std::string Scalar::expectation() const {
 bool Scalar::has_meaning(Int128 number) const {
   if (kind_ == Kind::date)
     return number >= -327'670'000 && number < 327'680'000 && StoredDate::from(static_cast<std::int32_t>(number)).ok();
-  // add_enumerators() finds names only from -16 to 255, so any other number may have one that is unknown here.
-  return kind_ != Kind::enumeration || number < -16 || number > 255 ||
+  return kind_ != Kind::enumeration || has_unknown_name(number) ||
          type_->names.contains(static_cast<std::int64_t>(number));
+}
+
+/// The compiler tells the names of enumerators only from -16 to 255. The digits of any other one stand for its name.
+bool Scalar::has_unknown_name(Int128 number) const {
+  return (number < -16 || number > 255) && !type_->names.contains(static_cast<std::int64_t>(number));
 }
 
 Result<void> Scalar::put_integer(Int128 number, ValueWriter& out) const {
@@ -200,7 +204,8 @@ Result<void> Scalar::read(std::string_view text, ValueWriter& out) const {
     for (const auto& [number, name] : type_->names) {
       if (name == text) return put_integer(number, out);
     }
-    return mismatch();
+    const std::optional<Int128> number = integer_of_text(text);
+    return number && has_unknown_name(*number) ? put_integer(*number, out) : mismatch();
   }
   const auto nanoseconds = kind_ == Kind::duration ? duration_of_text(text) : time_of_text(text);
   return nanoseconds ? read_nanoseconds(*nanoseconds, out) : mismatch();
@@ -233,6 +238,7 @@ void Scalar::write_number(Int128 number, std::string& out, Form form) const {
   if (kind_ == Kind::decimal) return void(out += detail::decimal_text(small, type_->scale.value_or(0)));
   if (kind_ == Kind::enumeration) {
     if (const auto name = type_->names.find(small); name != type_->names.end()) return void(out += name->second);
+    if (has_unknown_name(number)) return append_integer(number, out);
   } else if (kind_ == Kind::date) {
     if (number > 0 && number < 100'000'000 && has_meaning(number))
       return append_date(StoredDate::from(static_cast<std::int32_t>(number)), out);

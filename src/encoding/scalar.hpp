@@ -74,6 +74,7 @@ class Scalar {
 
  private:
   tl::unexpected<Error> mismatch() const { return fail(Errc::invalid_argument, expectation()); }
+  bool has_unknown_name(Int128 number) const;
   Result<void> put_integer(Int128 number, ValueWriter& out) const;
   Result<void> put_floating(double number, ValueWriter& out) const;
   double ticks_in(Int128 nanoseconds) const;

@@ -10,6 +10,7 @@
 
 #include <fmt/format.h>
 
+#include "encoding/page_cursors.hpp"
 #include "encoding/text.hpp"
 #include "encoding/web_text.hpp"
 #include "flotilla/call_json.hpp"
@@ -28,22 +29,20 @@ const TypeTree& any_type() {
   return any;
 }
 
+/// What is being converted. Only commands in other languages get `stored_numbers`: see json_with_stored_numbers().
+enum class Content : std::uint8_t { value, result, stored_numbers };
+
 /// Converts an encoded value to JSON. Each function reads one value, and returns false if that is not of the type.
 class JsonWriter {
  public:
-  explicit JsonWriter(ValueReader& in, detail::JsonStyle style = {})
-      : in_(in),
-        is_readable_(style != detail::JsonStyle::stored),
-        keeps_integers_(style == detail::JsonStyle::transaction),
-        is_web_(style == detail::JsonStyle::web),
-        is_route_(is_web_ || style == detail::JsonStyle::route) {}
+  explicit JsonWriter(ValueReader& in, Content content = Content::value)
+      : in_(in), has_cursors_(content == Content::result), is_readable_(content != Content::stored_numbers) {}
 
   bool add(const TypeTree& type, const Around* around, std::string& out) {
     const std::string_view kind = type.kind;
     const auto is = [&](auto... kinds) { return kind == "any" || ((kind == kinds) || ...); };
     if (is("optional") && in_.nothing()) return out += "null", true;
     if (kind == "optional") return add(type.parts[0], around, out);
-    if (is_route_ && type.is_nullable) return add_nullable({type, around}, out);
     if (is_readable_ || type.scale || type.is_uuid) {
       if (const Scalar scalar(type); needs_string(scalar)) return scalar.write(in_, out += '"') && (out += '"', true);
     }
@@ -54,6 +53,8 @@ class JsonWriter {
     }
     if (std::string_view text; is("text") && in_.text(text)) return add_text(type, text, out), true;
     if (bool value = false; is("bool") && in_.boolean(value)) return out += value ? "true" : "false", true;
+    // Even a whole number gets an exponent if it is large, so that no reader takes it for an exact integer.
+    if (double value = 0; is_readable_ && kind == "f" && in_.number(value)) return add_floating(type, value, out), true;
     if (std::uint64_t value = 0; is("i", "u", "f") && in_.natural(value)) return out += std::to_string(value), true;
     if (std::int64_t value = 0; is("i", "f") && in_.integer(value)) return out += std::to_string(value), true;
     if (double value = 0; is("f") && in_.number(value)) return add_floating(type, value, out), true;
@@ -80,10 +81,6 @@ class JsonWriter {
     const Kind kind = scalar.kind();
     constexpr double rounded_by_javascript = 0x1p53;
     double number = 0;
-    if (is_web_ && kind == Kind::enumeration && ValueReader(in_).number(number) &&
-        std::abs(number) < rounded_by_javascript)
-      return scalar.type().names.contains(static_cast<std::int64_t>(number));
-    if (kind == Kind::integer && keeps_integers_) return false;
     if (kind != Kind::integer && kind != Kind::floating)
       return kind != Kind::none && kind != Kind::text && kind != Kind::boolean;
     return ValueReader(in_).number(number) &&
@@ -91,8 +88,8 @@ class JsonWriter {
   }
 
   void add_text(const TypeTree& type, std::string_view text, std::string& out) const {
-    if (is_route_ && type.is_blob) return void(out += json(base64(text)));
-    out += is_web_ && !is_utf8(text) ? json(opaque_text(text)) : json(text);
+    if (is_readable_ && type.is_blob) return void(out.append(R"({"base64":")").append(base64(text)).append("\"}"));
+    out += has_cursors_ && PageCursors::is_cursor(text) ? json(opaque_text(text)) : json(text);
   }
 
   /// Whether this is the type of a model::Page.
@@ -112,13 +109,16 @@ class JsonWriter {
     return true;
   }
 
-  bool add_nullable(const Around& here, std::string& out) {
+  /// Only an object can leave a value out. Anywhere else, a model::Nullable is the list in which it is stored.
+  bool add_field(const TypeTree& field, const Around& object, std::string& out) {
+    const Around here{Scalar(field).type(), &object};
+    if (!is_readable_ || !here.type.is_nullable) return add(field, &object, out);
     std::size_t size = 0;
     return in_.list(size) && size == 1 && add(here.type.parts[0], &here, out) && (in_.leave(), true);
   }
   /// Whether the field is left out if it is empty, because `null` has another meaning.
   bool may_be_absent(const TypeTree& field) const {
-    return is_route_ && field.kind == "optional" && field.parts[0].is_nullable;
+    return is_readable_ && field.kind == "optional" && field.parts[0].is_nullable;
   }
 
   static void add_floating(const TypeTree& type, double value, std::string& out) {
@@ -145,7 +145,8 @@ class JsonWriter {
   bool add_map(const TypeTree& type, const Around* around, std::size_t size, std::string& out) {
     const TypeTree& key_type = part_of(type, 0);
     const bool has_numbers = key_type.is_integer();
-    bool is_object = has_numbers || key_type.kind == "text" || type.kind == "any";
+    bool is_object =
+        has_numbers || (key_type.kind == "text" && !(is_readable_ && key_type.is_blob)) || type.kind == "any";
     std::vector<std::pair<std::string, std::string>> pairs;
     for (; size > 0; --size) {
       auto& [key, value] = pairs.emplace_back();
@@ -195,8 +196,9 @@ class JsonWriter {
         if (!is_tuple && may_be_absent(type.parts[at]) && in_.nothing()) continue;
       }
       if (!begin_field(name.empty() ? std::to_string(at) : std::string(name))) return false;
-      const bool is_cursor = is_web_ && name == "next" && is_page(type);
-      if (!(is_cursor ? add_cursor(out) : add(part_of(type, at), &here, out))) return false;
+      const bool is_cursor = has_cursors_ && name == "next" && is_page(type);
+      const TypeTree& part = part_of(type, at);
+      if (!(is_cursor ? add_cursor(out) : is_tuple ? add(part, &here, out) : add_field(part, here, out))) return false;
     }
     for (std::size_t at = 0; at < type.parts.size(); ++at) {
       if (is_present[at] || (!is_tuple && may_be_absent(type.parts[at]))) continue;
@@ -208,10 +210,8 @@ class JsonWriter {
   }
 
   ValueReader& in_;
+  const bool has_cursors_;
   const bool is_readable_;
-  const bool keeps_integers_;
-  const bool is_web_;
-  const bool is_route_;
 };
 
 bool skip_any(ValueReader& in) {
@@ -314,9 +314,14 @@ bool write_key_part(const TypeTree& type, ValueReader& in, KeyWriter& out, bool 
   return fits;
 }
 
-/// Whether the type is a model::Decimal or a model::Uuid.
+/// Whether a reader needs the type to know what the stored number stands for.
+bool is_coded_number(const Scalar& scalar) {
+  using Kind = Scalar::Kind;
+  return scalar.kind() == Kind::enumeration || scalar.kind() == Kind::decimal || scalar.type().is_wrapped_number();
+}
+
 bool has_own_text(const Scalar& scalar) {
-  return scalar.type().scale || scalar.type().is_uuid;
+  return is_coded_number(scalar) || scalar.kind() == Scalar::Kind::uuid;
 }
 
 bool copy_with_texts(const TypeTree& declared, const Around* around, ValueReader& in, ValueWriter& out) {
@@ -353,27 +358,43 @@ Result<Bytes> value_of_key_word(const TypeTree& type, std::string_view word, con
     return encode_word(type.parts[0], word, source).map([](const Bytes& part) { return '\x91' + part; });
   const auto parts = JsonView::parse(word);
   if (!parts) return fail(Errc::invalid_argument, "The key is not JSON");
+  // Such a key would select all rows. It is what remains if a client drops the fields that it lacks values for.
+  if (parts->size() == 0) return fail(Errc::invalid_argument, "The key has no parts. To select all rows, leave it out");
   TypeTree first = type;
   first.parts.resize(std::min(type.parts.size(), parts->size() / (parts->is_object() ? 2 : 1)));
   if (first.kind == "struct") first.kind = "named";  // unlike a `struct`, this keeps empty optionals at its end
   return encode_json(first, *parts, source);
 }
 
-/// Reads a key in its stored form. If the key begins with a text, the argument is taken as one, even if it looks like a number.
-std::optional<KeyStart> key_of_stored_word(const TypeTree& type, std::string_view word, bool is_last) {
+/// Reads a key whose parts are plain texts and numbers. If it begins with a text, the argument is taken as one, even if it looks
+/// like a number.
+std::optional<KeyStart> key_of_plain_word(const TypeTree& type, std::string_view word, bool is_last) {
   const bool has_parts = type.kind != "text" && (word.starts_with('[') || word.starts_with('{'));
-  const bool begins_with_text = (type.has_fields() && !type.parts.empty() ? type.parts[0] : type).kind == "text";
-  if (has_parts || !begins_with_text) {
+  const TypeTree& first = type.has_fields() && !type.parts.empty() ? type.parts[0] : type;
+  if (has_scalar(has_parts ? type : first, is_coded_number)) return std::nullopt;
+  if (has_parts || first.kind != "text") {
     auto key = key_of_value(type, typed_argument(word), is_last);
+    if (key && key->bytes.empty() && !key->is_whole) return std::nullopt;
     if (key || has_parts) return key;
   }
   return key_of_value(type, encode_value(word), is_last);
 }
 
+std::optional<std::string> whole_json(const TypeTree& type, std::string_view value, Content content) {
+  ValueReader in(value);
+  std::string json;
+  if (!JsonWriter(in, content).add(type, nullptr, json) || !in.at_end()) return std::nullopt;
+  return json;
+}
+
 }  // namespace
 
-bool append_json(const TypePlace& place, ValueReader& in, detail::JsonStyle style, std::string& out) {
-  return JsonWriter(in, style).add(place.type, place.around, out);
+bool append_json(const TypePlace& place, ValueReader& in, std::string& out) {
+  return JsonWriter(in).add(place.type, place.around, out);
+}
+
+std::optional<std::string> json_with_stored_numbers(const TypeTree& type, std::string_view value) {
+  return whole_json(type, value, Content::stored_numbers);
 }
 
 Bytes with_own_texts(const TypeTree& type, const Bytes& value) {
@@ -384,18 +405,16 @@ Bytes with_own_texts(const TypeTree& type, const Bytes& value) {
 
 Result<KeyStart> key_of_word(const TypeTree& stored, std::string_view word, bool is_last) {
   const TypeTree type = is_last ? stored : with_folded_texts(stored);
-  // The stored form comes first, and accepts a number without a meaning, such as an invalid date. That may be the bound of a range,
-  // or the key of a row to correct. Decimals skip it, because it would read 5 as five of the smallest units.
-  const bool has_decimal = has_scalar(type, [](const Scalar& one) { return one.kind() == Scalar::Kind::decimal; });
-  if (auto key = has_decimal ? std::nullopt : key_of_stored_word(type, word, is_last)) return std::move(*key);
-  const Result<Bytes> value = value_of_key_word(type, word, {.subject = "The key"});
+  if (auto key = key_of_plain_word(type, word, is_last)) return std::move(*key);
+  // A number without a meaning, such as an invalid date, may be the key of a row that an operator wants to see or to correct.
+  const Result<Bytes> value = value_of_key_word(type, word, {.subject = "The key", .sender = Sender::operator_});
   if (auto key = value ? key_of_value(type, *value, is_last) : std::nullopt) return std::move(*key);
   return fail(Errc::invalid_argument, value ? "The key lacks a field" : value.error().message());
 }
 
 Result<KeyStart> key_of_json(const TypeTree& stored, JsonView key, bool is_last) {
   const TypeTree type = is_last ? stored : with_folded_texts(stored);
-  const ValueSource source{.subject = "The key", .needs_names = true, .style = detail::JsonStyle::transaction};
+  const ValueSource source{.subject = "The key"};
   const bool has_parts = key.is_array() || (key.is_object() && !key.bytes());
   const Result<Bytes> value =
       !type.has_fields() || type.parts.empty() ? encode_json(type, key, source)
@@ -421,11 +440,12 @@ std::optional<KeyStart> key_of_value(const TypeTree& type, std::string_view valu
 
 namespace flotilla::detail {
 
-std::optional<std::string> json_of_value(const TypeTree& type, std::string_view value, JsonStyle style) {
-  ValueReader in(value);
-  std::string json;
-  if (!encoding::JsonWriter(in, style).add(type, nullptr, json) || !in.at_end()) return std::nullopt;
-  return json;
+std::optional<std::string> json_of_value(const TypeTree& type, std::string_view value) {
+  return encoding::whole_json(type, value, encoding::Content::value);
+}
+
+std::optional<std::string> json_of_result(const TypeTree& type, std::string_view value) {
+  return encoding::whole_json(type, value, encoding::Content::result);
 }
 
 Bytes bytes_of_non_finite(double value) {

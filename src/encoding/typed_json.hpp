@@ -24,8 +24,11 @@ Result<KeyStart> key_of_word(const TypeTree& type, std::string_view word, bool i
 Result<KeyStart> key_of_json(const TypeTree& type, JsonView key, bool is_last);
 
 /// Appends the next value as JSON. Returns false if it is not of the type.
-bool append_json(const TypePlace& place, ValueReader& in, detail::JsonStyle style, std::string& out);
-/// Replaces each model::Decimal and model::Uuid in a value by its text, for outputs that know no types.
+bool append_json(const TypePlace& place, ValueReader& in, std::string& out);
+/// Returns JSON with the stored numbers of enumerators, dates, times and durations. Commands in C and Python compute with this, so
+/// logged entries depend on it. Nothing that leaves the process has this form.
+std::optional<std::string> json_with_stored_numbers(const TypeTree& type, std::string_view value);
+/// Replaces each enumerator, decimal, date, time, duration and UUID in a value by its text, for outputs that are not JSON.
 Bytes with_own_texts(const TypeTree& type, const Bytes& value);
 
 }  // namespace flotilla::encoding

@@ -59,12 +59,12 @@ class JsonEncoder {
  private:
   using Kind = Scalar::Kind;
 
-  bool is_web() const { return source_.style == detail::JsonStyle::web; }
-  bool is_route() const { return is_web() || source_.style == detail::JsonStyle::route; }
-  /// Whether the type tells `null` from an absent field.
-  bool keeps_null(const TypeTree& type) const { return is_route() && Scalar(type).type().is_nullable; }
+  bool is_route() const { return source_.sender == Sender::visitor; }
+  bool has_stored_numbers() const { return source_.sender == Sender::stored_numbers; }
+  /// Whether a field of this type tells `null` from its absence.
+  bool keeps_null(const TypeTree& type) const { return !has_stored_numbers() && Scalar(type).type().is_nullable; }
   Result<void> read(const Scalar& scalar, std::string_view text) {
-    return is_route() ? read_for_route(scalar, text, source_.style, *out_) : scalar.read(text, *out_);
+    return encode_text(scalar, text, source_.sender, *out_);
   }
 
   bool mismatch(std::string problem) {
@@ -80,15 +80,15 @@ class JsonEncoder {
     return add(type, around, element) || mismatch_within(fmt::format("[{}]", at));
   }
   bool add_field(const TypeTree& type, const TypesAround* around, JsonView value) {
-    return add(type, around, value) || mismatch_within("." + type.field);
+    const bool fits = keeps_null(type) ? add_nullable({Scalar(type).type(), around}, value) : add(type, around, value);
+    return fits || mismatch_within("." + type.field);
   }
 
   bool add(const TypeTree& declared, const TypesAround* around, JsonView value) {
     if (source_.read_spelling && source_.read_spelling({declared, around, depth_}, value, *out_)) return true;
     const Scalar scalar(declared);
-    if (keeps_null(declared)) return add_nullable({scalar.type(), around}, value);
     if (scalar.is_optional() && value.is_null()) return out_->nothing(), true;
-    if (scalar.kind() != Kind::none && !(scalar.kind() == Kind::uuid && value.is_array() && !is_web()))
+    if (scalar.kind() != Kind::none && !(scalar.kind() == Kind::uuid && value.is_array() && !is_route()))
       return add_scalar(scalar, value);
     const TypeTree& type = scalar.type();
     if (type.kind == "outer") {  // a recursive type refers to a structure that encloses it
@@ -97,6 +97,7 @@ class JsonEncoder {
     }
     if (depth_ >= ValueReader::depth_max) return mismatch(fmt::format("is nested more than {} levels deep", depth_));
     JsonView::Fields fields = value.is_object() ? value.fields() : JsonView::Fields();
+    if (source_.normalized_name != nullptr && type.has_fields()) respell(fields, type);
     if (skips_unknown_ && type.has_fields())
       std::erase_if(fields, [&](const auto& field) {
         return std::ranges::count(type.parts, field.first, &TypeTree::field) == 0;
@@ -111,6 +112,19 @@ class JsonEncoder {
                                                : add_list(type, around, value);
     --depth_;
     return fits;
+  }
+
+  /// Gives a field the name of the only part that it resembles, unless another part has exactly its name.
+  void respell(JsonView::Fields& fields, const TypeTree& type) const {
+    for (auto& field : fields) {
+      if (std::ranges::count(type.parts, field.first, &TypeTree::field) > 0) continue;
+      const auto is_like = [&, wanted = source_.normalized_name(field.first)](const TypeTree& part) {
+        return source_.normalized_name(part.field) == wanted;
+      };
+      if (std::ranges::count_if(type.parts, is_like) == 1)
+        field.first = std::ranges::find_if(type.parts, is_like)->field;
+    }
+    std::ranges::sort(fields, {}, &JsonView::Fields::value_type::first);
   }
 
   bool add_nullable(const TypesAround& here, JsonView value) {
@@ -131,15 +145,21 @@ class JsonEncoder {
 
   bool add_scalar(const Scalar& scalar, JsonView value) {
     const Kind kind = scalar.kind();
+    // Letters in base64 are what a web client would mean, and they would be stored as they are.
+    if (value.is_string() && is_route() && scalar.type().is_blob) return mismatch(R"(must be {"base64": "..."})");
     if (value.is_string()) return add_string(scalar, value.string());
     if (kind == Kind::boolean && value.is_boolean()) return succeeded(scalar.read(value.raw(), *out_));
     if (value.is_number() && scalar.bits() > 0 && kind != Kind::uuid) return add_number(scalar, value.raw());
-    if (is_web()) return mismatch(web_expectation(scalar));
     const std::optional<Bytes> bytes = value.bytes();
     if (kind == Kind::text && bytes) return add_bytes(scalar, *bytes);
     if (kind == Kind::text && value.is_object() && value[0].raw() == R"("base64")")
       return mismatch("is no valid base64");
-    const auto number = scalar.is_floating() ? detail::non_finite_of_bytes(bytes.value_or("")) : std::nullopt;
+    // Clients send NaN and the infinities in this form, because a text would take their strings too.
+    if (kind == Kind::floating && value.is_object() && value.size() == 2 && value[0].raw() == R"("$float")" &&
+        value[1].is_string())
+      return add_string(scalar, value[1].string());
+    const bool may_be_bytes = scalar.is_floating() && has_stored_numbers();
+    const auto number = may_be_bytes ? detail::non_finite_of_bytes(bytes.value_or("")) : std::nullopt;
     return number ? (out_->number(*number), true) : mismatch(scalar.expectation());
   }
 
@@ -148,29 +168,35 @@ class JsonEncoder {
     const Kind kind = scalar.kind();
     const bool is_coerced = kind == Kind::boolean || (kind == Kind::integer && scalar.bits() < 64) ||
                             (kind == Kind::floating && text.find_first_of("0123456789") != text.npos);
-    if (kind == Kind::enumeration && scalar.bits() == 64 && integer_of_text(text)) return add_number(scalar, text);
+    if (has_stored_numbers() && kind == Kind::enumeration && scalar.bits() == 64 && integer_of_text(text))
+      return add_number(scalar, text);
     return is_coerced ? mismatch(scalar.expectation()) : succeeded(read(scalar, text));
   }
 
   bool add_number(const Scalar& scalar, std::string_view digits) {
-    // JavaScript would mean milliseconds, whatever the type's unit.
-    if ((is_web() || source_.style == detail::JsonStyle::transaction) && scalar.type().is_wrapped_number())
+    // JavaScript would mean milliseconds whatever the type's unit, and Python counts its enumerators from 1.
+    if (!has_stored_numbers() && scalar.type().is_wrapped_number())
       return mismatch(scalar.expectation() + ", in a string. A number would not say its unit");
-    if (is_web() && (scalar.kind() == Kind::decimal || scalar.kind() == Kind::enumeration))
-      return succeeded(read(scalar, digits));
+    if (!has_stored_numbers() && scalar.kind() == Kind::enumeration)
+      return mismatch(scalar.expectation() + ", in a string");
     const std::optional<Int128> number = integer_of_text(digits);
+    const bool has_exponent = digits.find_first_of("eE") != std::string_view::npos;
+    if (!has_stored_numbers() && !scalar.is_floating() && has_exponent &&
+        std::abs(floating_of_text(digits).value_or(0)) >= 0x1p53)
+      return mismatch("is a floating-point number, so it may have been rounded. Write all of its digits in a string");
     if (scalar.kind() == Kind::decimal) {
       // A whole number is ambiguous. If the field used to be a plain integer, old clients and exports mean its smallest units.
-      if (number.value_or(0) == 0 || scalar.type().scale == 0U) return succeeded(scalar.read(digits, *out_));
+      if (number.value_or(0) == 0 || scalar.type().scale == 0U || is_route())
+        return succeeded(scalar.read(digits, *out_));
       return mismatch(fmt::format(
           R"(may be an amount or a count of the smallest unit. Write the amount with its decimal point, such as "{}.0")",
           digits));
     }
-    if (number && scalar.is_floating())
+    if (number && scalar.is_floating() && (digits != "-0" || has_stored_numbers()))
       return *number < 0 ? out_->integer(static_cast<std::int64_t>(*number))
                          : out_->natural(static_cast<std::uint64_t>(*number)),
              true;
-    if (number && !scalar.has_meaning(*number) && (scalar.kind() == Kind::date || source_.needs_names))
+    if (number && !scalar.has_meaning(*number) && scalar.kind() == Kind::date)
       return mismatch(
           fmt::format(R"({}. To store this number anyway, write "{}{}")", scalar.expectation(), stored_prefix, digits));
     return succeeded(scalar.read_stored(digits, *out_));
@@ -214,15 +240,16 @@ class JsonEncoder {
   bool add_map(const TypeTree& type, const TypesAround* around, JsonView value, const JsonView::Fields& fields) {
     if (value.is_array()) return add_pairs(type, around, value);
     const Scalar scalar(type.parts[0]);
-    if (scalar.kind() == Kind::none && !(value.is_object() && fields.empty()))
-      return mismatch("must be a list of [key, value]");
+    const bool needs_pairs = scalar.kind() == Kind::none || (is_route() && scalar.type().is_blob);
+    if (needs_pairs && !(value.is_object() && fields.empty())) return mismatch("must be a list of [key, value]");
     if (!value.is_object()) return mismatch("must be an object, or a list of [key, value]");
     out_->map(fields.size());
     std::set<Bytes> keys;
     for (const auto& field : fields) {
       const std::string& name = field.first;
       const bool is_number =
-          (scalar.kind() == Kind::integer || scalar.kind() == Kind::enumeration) && integer_of_text(name);
+          (scalar.kind() == Kind::integer || (scalar.kind() == Kind::enumeration && has_stored_numbers())) &&
+          integer_of_text(name);
       Bytes key;
       const auto write = [&] {
         return is_number ? add(scalar.type(), around, JsonView(name)) : succeeded(read(scalar, name));
@@ -263,7 +290,7 @@ class JsonEncoder {
   bool add_fields(const TypesAround& here, JsonView value, const JsonView::Fields& fields) {
     const TypeTree& type = here.type;
     if (value.is_object() && type.kind != "tuple") return add_object(here, fields);
-    if (is_web() && type.kind != "tuple") return mismatch("must be an object; " + field_names(type));
+    if (is_route() && type.kind != "tuple") return mismatch("must be an object; " + field_names(type));
     std::size_t needed = type.parts.size();
     while (needed > 0 && type.parts[needed - 1].kind == "optional") --needed;
     const std::size_t size = value.size();
@@ -289,14 +316,6 @@ class JsonEncoder {
       const auto part = std::ranges::find(parts, name, &TypeTree::field);
       if (part == parts.end())
         return mismatch(fmt::format("has the unknown field {}; {}", shown_name(name), field_names(here.type)));
-      // In an argument, null would count as absent, whereas the same object clears the field in a route.
-      if (source_.subject.empty() && !is_route() && value.is_null() && part->kind == "optional" &&
-          part->parts[0].is_nullable) {
-        return mismatch(
-            fmt::format("has null for the model::Patch {}. Leave the field out to keep its value, or "
-                        "write [null] to clear it",
-                        shown_name(name)));
-      }
       values[part - parts.begin()] = value;
     }
     // Empty optionals at the end are left out, so that a member whose program lacks those fields can decode the value too.
@@ -348,6 +367,13 @@ Result<Bytes> encode_known_fields(const detail::TypeTree& type, JsonView value, 
   return JsonEncoder(source, 0, out, true).encode({type}, value).map([&] { return out.take(); });
 }
 
+Result<void> encode_text(const Scalar& scalar, std::string_view text, Sender sender, ValueWriter& out) {
+  const bool may_be_stored = sender == Sender::operator_ || sender == Sender::stored_numbers;
+  if (!may_be_stored && scalar.kind() != Scalar::Kind::text && text.starts_with(stored_prefix))
+    return fail(Errc::invalid_argument, scalar.expectation());
+  return scalar.read(text, out);
+}
+
 Result<Bytes> encode_word(const detail::TypeTree& type, std::string_view word, const ValueSource& source) {
   const Scalar scalar(type);
   const auto parsed = JsonView::parse(word);
@@ -359,7 +385,7 @@ Result<Bytes> encode_word(const detail::TypeTree& type, std::string_view word, c
     const std::string subject =
         source.subject.empty() ? argument_text(source) + "," : fmt::format("{} must be JSON:", source.subject);
     return fail(Errc::invalid_argument, fmt::format("{} {}", subject, parsed.error().message()), parsed.error());
-  } else if (scalar.kind() == Scalar::Kind::uuid) {
+  } else if (scalar.kind() == Scalar::Kind::uuid || scalar.kind() == Scalar::Kind::enumeration) {
     is_json = parsed && !parsed->is_number();
   }
   return is_json ? encode_json(type, *parsed, source) : encode_json(type, JsonView(json(word)), source);

@@ -1,11 +1,11 @@
-// The texts of values in the JSON and the URLs of routes (docs/routes.md#the-webs-json).
+// Bytes as texts that fit into a URL, such as the cursors of pages.
 #pragma once
 
 #include <optional>
 #include <string>
 #include <string_view>
 
-#include "encoding/scalar.hpp"
+#include "flotilla/types.hpp"
 
 namespace flotilla::encoding {
 
@@ -17,11 +17,7 @@ bool looks_like_cursor_text(std::string_view text);
 /// Decodes either of these forms; nullopt for any other text.
 std::optional<Bytes> bytes_of_cursor_text(std::string_view text);
 
-/// Like Scalar::expectation(), for the style `web`, which takes no numbers for enumerators.
-std::string web_expectation(const Scalar& scalar);
-
-/// Like Scalar::read(), for the style `route` or `web`.
-[[nodiscard]] Result<void> read_for_route(const Scalar& scalar, std::string_view text, detail::JsonStyle style,
-                                          ValueWriter& out);
+/// Accepts both alphabets of RFC 4648, with or without padding.
+std::optional<Bytes> decode_any_base64(std::string_view text);
 
 }  // namespace flotilla::encoding

@@ -208,7 +208,7 @@ class Tokens(HistoryCase):
         listed, = json.loads(self.verb('token', 'list', '--json'))
         self.assertEqual(listed['expires_us'] - listed['overlap_ends_us'], (90 * 86400 - 600) * 10**6)
         self.assertIn(self.served.address, self.verb('members', '--token', file))
-        for verb in 'checkpoint', 'compare', 'migrate':
+        for verb in 'checkpoint', 'compare', 'compact':
             ran = self.program.attempt(verb, '-c', self.served.address, '--token', file)
             self.assertNotEqual(ran.returncode, 0)
             self.assertIn('`administer`', ran.stdout + ran.stderr)

@@ -14,7 +14,7 @@ from schema_case import SchemaCase, application
 
 USER = {'email': '007', 'city': 'Oslo', 'tags': []}
 USER_TYPE = 'struct(email:text,city:text,tags:list(text))'
-THING = {'weight': 0.1, 'price': {'base64': 'f/gAAAAAAAA='}, 'serial': 2**64 - 1, 'labels': {'-7': 'x'},
+THING = {'weight': 0.1, 'price': 'NaN', 'serial': str(2**64 - 1), 'labels': {'-7': 'x'},
          'flags': [[{'base64': '/w=='}, True]], 'origin': [1, {'floor': 3, 'room': '12'}],
          'part': {'name': 'top', 'parts': [{'name': 'inner', 'parts': []}]}, 'note': None}
 
@@ -59,15 +59,15 @@ class Callers(SchemaCase):
             finally:
                 process.kill()
 
-    def test_a_call_takes_names_and_shows_them_on_request(self):
+    def test_a_call_takes_names_and_shows_them(self):
         self.verb('call', 'save', 7, json.dumps(USER))
-        self.assertEqual(self.verb('call', 'relocate', '{"city": "Rome", "user": 7}'), '["007","Rome",[]]\n')
-        self.assertEqual(json.loads(self.verb('call', '--typed', 'relocate', '[7, "Oslo"]')), USER)
+        self.assertEqual(json.loads(self.verb('call', 'relocate', '{"city": "Rome", "user": 7}')), USER | {'city': 'Rome'})
+        self.assertEqual(json.loads(self.verb('call', 'relocate', '[7, "Oslo"]')), USER)
         self.assertIn('unknown field "town"; its fields are user, city',
                       self.refused('call', 'relocate', '{"town": "Rome", "user": 7}'))
         move = {'user': 7, 'city': 'Oslo'}
-        self.assertEqual(self.http('POST', '/commands/relocate', move), (200, {'result': ['007', 'Oslo', []]}))
-        self.assertEqual(self.http('POST', '/commands/relocate?typed', [move]), (200, {'result': USER}))
+        self.assertEqual(self.http('POST', '/commands/relocate', move), (200, {'result': USER}))
+        self.assertEqual(self.http('POST', '/commands/relocate', [move]), (200, {'result': USER}))
 
     def test_a_request_id_stands_for_the_same_call_in_both_forms(self):
         self.call(self.served, 'save', 7, USER)
@@ -201,13 +201,10 @@ class Callers(SchemaCase):
                          [{'name': 'save', 'typed': True, 'parameters': ['i32', USER_TYPE], 'result': None}])
         self.assertEqual(schema['queries'],
                          [{'name': 'users_in', 'typed': True, 'parameters': ['text'], 'result': f'list({USER_TYPE})'}])
-        for target, tables in ('/openapi.json', set()), ('/openapi.json?typed', {'/tables/users'}):
-            own, every = (set(self.http('GET', target, None, one)[1]['paths']) for one in (token, None))
-            self.assertLessEqual({'/commands/save', '/queries/users_in'} | tables, own)
-            self.assertLessEqual({'/commands/erase', '/queries/caller', '/backup', '/members'}, every - own)
-            self.assertNotIn('/tables/things', own)
-        self.assertEqual(self.http('POST', '/commands/relocate', {'wrong': 1}, token)[0], 403)
-        self.assertEqual(self.http('POST', '/commands/save', [7], token)[0], 400)
+        own, every = (set(self.http('GET', '/openapi.json', None, one)[1]['paths']) for one in (token, None))
+        self.assertLessEqual({'/commands/save', '/queries/users_in', '/tables/users'}, own)
+        self.assertLessEqual({'/commands/erase', '/queries/caller', '/backup', '/members'}, every - own)
+        self.assertNotIn('/tables/things', own)
 
     def test_the_log_names_the_caller(self):
         self.verb('call', '--token', self.token('alice', '--command', 'define'), 'define', 'a', 'b')

@@ -160,7 +160,7 @@ class DataTools(RowsCase):
         self.comes_back(frame.to_json(orient='records', lines=True, date_format='iso', date_unit='us'))
 
     def test_jq(self):
-        lines = self.output('export', 'samples', '--readable')
+        lines = self.output('export', 'samples')
         self.comes_back(run('jq', '.', given=lines))
         cells = '[.key, (.value[] | (iterables | tojson), scalars)] | '
         self.needs(run('jq', '-r', cells + '@csv', given=lines), '--format plain-csv', '--columns', COLUMNS)

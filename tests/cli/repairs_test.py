@@ -18,6 +18,10 @@ sys.dont_write_bytecode = True
 from program_case import Member, ProgramCase, wait_until
 
 
+def both_vote(member, *credentials):
+    return [one['voter'] for one in json.loads(member.run('members', '--json', *credentials))] == [True, True]
+
+
 class Repairs(ProgramCase):
     def check_recovery_without_synced(self, survivor, *lost):
         survivor.run('put', 'accounts', 'alice', '90')
@@ -412,7 +416,7 @@ class Repairs(ProgramCase):
         member.run('put', *files, 'accounts', 'alice', '90')
         self.assertIn('alice', member.run('ls', *files, 'accounts'))
         self.member('second', '--join', member.address, *files)
-        wait_until('both vote', lambda: [one['voter'] for one in member.status()['members']] == [True, True])
+        wait_until('both vote', lambda: both_vote(member, *files))
         member.run('compare', *files)
 
     def test_a_secret_in_place_of_its_file_is_not_printed(self):
@@ -447,7 +451,7 @@ class Repairs(ProgramCase):
         subprocess.run(['cp', '-p', right, own], check=True)
         first = self.member('first', '--secret', right)
         second = self.member('second', '--secret', own, '--join', first.address)
-        wait_until('both vote', lambda: [one['voter'] for one in first.status()['members']] == [True, True])
+        wait_until('both vote', lambda: both_vote(first, '--secret', right))
         own.write_text(wrong.read_text())  # the connections for Raft stay open
         wait_until('it has the wrong secret', lambda: self.program.attempt('members', '-c', second.address, '--secret', wrong).returncode == 0)
         for named in [second.address], []:
@@ -458,13 +462,15 @@ class Repairs(ProgramCase):
         for secret in old, new:
             self.program.run('secret', secret)
         subprocess.run(['cp', '-p', old, own], check=True)
-        first = self.member('first', '--secret', own)
+        token = self.files / 'token'
+        self.program.run('secret', token)
+        first = self.member('first', '--secret', own, '--http-token', token)
         second = self.member('second', '--secret', old, '--join', first.address)
-        wait_until('both vote', lambda: [one['voter'] for one in first.status()['members']] == [True, True])
+        wait_until('both vote', lambda: both_vote(first, '--secret', old))
         own.write_text(new.read_text())  # the connections for Raft stay open
         members = lambda: self.program.attempt('members', '-c', first.address, '--secret', new)
         wait_until('it has the new secret', lambda: members().returncode == 0)
-        first.http('POST', '/transfer')
+        first.http('POST', '/transfer', '', f'Authorization:Bearer {token.read_text().strip()}')
         wait_until('it is not ready', lambda: 'cannot pass commands on' in first.http('GET', '/readyz')[1])
         self.assertEqual(first.http('GET', '/readyz')[0], 503)
         own.write_text(old.read_text())

@@ -95,14 +95,14 @@ class Files(RowsCase):
         self.assertEqual(self.rows('b'), {'01234': '{"zip":"01234","value":"1","town":"Aue"}'})
 
     def test_cells_become_the_types_of_their_fields(self):
-        wanted = {1: {'first_name': 'Ann', 'cents': -1234567, 'rate': 1234.5, 'paid': True, 'due': 20260201,
-                      'seen': 1500, 'delay': 90, 'note': None}}
+        wanted = {1: {'first_name': 'Ann', 'cents': -1234567, 'rate': 1234.5, 'paid': True, 'due': '2026-02-01',
+                      'seen': '1970-01-01T00:00:01.5Z', 'delay': 'PT1M30S', 'note': None}}
         header = HEADER + ',seen,delay,note\n'
         for file, *options in (
-                [header + '1,Ann,-1234567,1.2345e3,1.0,2026-02-01,1970-01-01T01:00:01.5+01:00,90,'],
-                [header + '1.0,Ann,"-1,234,567","1,234.50",YES,2/1/2026,1/1/1970 12:00:01.5 AM,1m30s,""',
+                [header + '1,Ann,-1234567,1.2345e3,1.0,2026-02-01,1970-01-01T01:00:01.5+01:00,90s,'],
+                [header + '1.0,Ann,"-1,234,567","1,234.50",YES,2/1/2026,1/1/1970 12:00:01.5 AM,1m30s,',
                  '--dates', 'mdy'],
-                [header.replace(',', ';') + '01;Ann;−1 234 567;1.234,5;1;01.02.2026;01.01.1970 00:00:01,5;90;'],
+                [header.replace(',', ';') + '01;Ann;−1 234 567;1.234,5;1;01.02.2026;01.01.1970 00:00:01,5;PT90S;'],
                 [json.dumps({'id': '1', **wanted[1], 'due': 'February 1, 2026', 'cents': -1234567.0})],
                 ['more,' + header + 'x,1,Ann,(1234567),1234.5,t,01-Feb-2026,stored:1500,0:01:30,']):
             with self.subTest(file):
@@ -120,7 +120,7 @@ class Files(RowsCase):
                 ('payments', good + f'2,Bo,{2**63},1,no,2026-01-01', 'line 3: .*cents must be an integer'),
                 ('payments', good + '2,Bo,,1,no,2026-01-01', 'line 3: .*not optional'),
                 ('payments', good + '2,Bo,5,1,no,01/02/2026', 'line 3: .*--dates'),
-                ('payments', good + '2,Bo,5,1,no,46023', 'line 3: .*must be a date'),
+                ('payments', good + '2,Bo,5,1,no,46023', 'line 3: .*without a unit'),
                 ('payments', good + '2,Bo,5,1,no,2026-01-01 12:00', 'line 3: .*more precise'),
                 ('payments', good + '2,Bo,0,1,no,2026-01-01', 'line 3: a payment needs an amount'),
                 ('payments', good + '1,Bo,5,1,no,2026-01-01', 'line 3: the key 1 is already'),
@@ -130,7 +130,7 @@ class Files(RowsCase):
                 ('t', 'a,1\nid,2\nb,3', 'line 2: .*--skip-lines 1'),
                 ('t', 'code,name,own\nde,German\nid,Indonesian,Bahasa\n', 'line 3: .*--key-column'),
                 ('t', 'key\tvalue\na\t"Heroes\nb\t12"\n', 'line 2: .*--quotes no'),
-                ('payments', '{"id":1,"first_name":"","cents":1,"rate":1,"paid":1,"due":46054}', '46054 .* no date'),
+                ('payments', '{"id":1,"first_name":"","cents":1,"rate":1,"paid":1,"due":46054}', '46054 .* without a unit'),
                 ('t', PLAIN + 'x', 'line 4: this row has 1 cells'),
                 ('t', PLAIN + 'x,1,2', 'line 4: this row has 3 cells'),
                 ('t', PLAIN + 'x,"1\ny,2', 'line 4: .*never closed'),
@@ -164,7 +164,8 @@ class Files(RowsCase):
                       [generator.random(), [-0.0, 1.234, 1e300, 5e-324, 2.0**63][n % 5], 2**64 - 1, {-n: text or ''},
                        {'=': True}, [1, [1, 'x']], ['a', [['b', []]]], text])
         self.load('payments', lines({'key': -n, 'value': ['', 1, 0, True, due, seen, -n]} for n, (due, seen) in
-                                    enumerate([(20260231, -1), (0, 2**63 - 1), (10101, 0), (99991231, 10**12 + 10)])))
+                                    enumerate([(20260231, -1), (0, 2**63 - 1), (10101, 0), (99991231, 10**12 + 10)])),
+                  '--stored-numbers')
         return 'plain', 'words', 'things', 'payments'
 
     def test_each_export_imports_again_to_the_same_bytes(self):

@@ -33,7 +33,7 @@ class TableFile(ProgramCase):
         self.assertEqual(json.loads(member.run('get', 'customers', 1)), {'email': 'ann@a', 'tags': ['a', 'b']})
         self.assertIn('3.75', member.run('sql', 'SELECT * FROM "orders.sales"'))
         self.assertIn('by_email', member.http('GET', '/schema')[1])
-        self.assertIn('bob@a', member.http('GET', '/tables/customers?typed&readable&index=by_email&key=BOB@a')[1])
+        self.assertIn('bob@a', member.http('GET', '/tables/customers?typed&index=by_email&key=BOB@a')[1])
         twin = '{"email": "Ann@a", "tags": []}'
         self.assertIn('by_email', self.refusal('put', '-c', member.address, 'customers', 3, twin))
         orphan = self.file('orphan.csv', 'customer,number,price,state\n7,1,1.00,open\n')

@@ -41,7 +41,7 @@ TEST_CASE("--key-type reads and writes the keys of a typed table") {
   const KeyType type = KeyType::parse("string,i8,u64,string").value();
   const auto key =
       flotilla::encode_key(std::tuple(std::string("a\0", 2), std::int8_t{-128}, ~std::uint64_t{0}, std::string("z")));
-  const std::string text = R"(["a\u0000",-128,18446744073709551615,"z"])";
+  const std::string text = R"(["a\u0000",-128,"18446744073709551615","z"])";
   CHECK(type.encode(text, false).value() == key);
   CHECK(type.decode(key).value() == text);
   CHECK(KeyType::parse("string").value().decode("\x7f\xc2\x9b\xc2\xa3").value() == "\"\\u007f\\u009b\xc2\xa3\"");

@@ -7,7 +7,6 @@ import base64
 import http.client
 import itertools
 import json
-import struct
 import subprocess
 import sys
 import unittest
@@ -16,7 +15,7 @@ import urllib.parse
 from schema_case import USERS, SchemaCase, application
 
 THING = [0.1, 2.5, 2**64 - 1, {'-7': 'x'}, {'on': True}, [1, [3, 'hall']], ['top', [['inner', []]]]]
-SHOWN = {'weight': 0.1, 'price': 2.5, 'serial': 2**64 - 1, 'labels': {'-7': 'x'}, 'flags': {'on': True},
+SHOWN = {'weight': 0.1, 'price': 2.5, 'serial': str(2**64 - 1), 'labels': {'-7': 'x'}, 'flags': {'on': True},
          'origin': [1, {'floor': 3, 'room': 'hall'}],
          'part': {'name': 'top', 'parts': [{'name': 'inner', 'parts': []}]}, 'note': None}
 
@@ -70,7 +69,7 @@ class TypedRows(SchemaCase):
         self.call(member, 'store', [2, '\u00fc\x1b\u009b"'], THING + [as_bytes(b'\xfe')])
         first, second = self.rows(member, 'things')
         self.assertEqual(first['key']['room'], as_bytes(b'\xff\0'))
-        self.assertEqual(first['value']['price'], as_bytes(struct.pack('>d', float('inf'))))
+        self.assertEqual(first['value']['price'], 'Infinity')
         self.assertEqual((second['key']['room'], second['value']['note']), ('\u00fc\x1b\u009b"', as_bytes(b'\xfe')))
         self.assertNotRegex(self.ask(member, 'ls', 'things'), '[\x1b\x9b]')
         for row in first, second:

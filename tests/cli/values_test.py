@@ -5,6 +5,7 @@ import decimal
 import enum
 import json
 import os
+import math
 import pathlib
 import pty
 import re
@@ -39,7 +40,7 @@ class Values(RowsCase):
         return json.loads(body)
 
     def bill(self, key=1):
-        return present(self.get(f'/tables/bills/{key}?typed&readable')['value'])
+        return present(self.get(f'/tables/bills/{key}?typed')['value'])
 
     def remarks(self, table, file, options=''):
         done = self.verb('import', table, '-', '--replace', *options.split(), given=file + '\n')
@@ -59,14 +60,12 @@ class Values(RowsCase):
         self.output('put', 'bills', 4, text)
         self.load('bills', json.dumps({'id': 5, **BILL}))
         self.assertEqual([self.bill(key) for key in range(1, 6)], [BILL] * 5)
-        self.assertEqual(json.loads(self.output('get', '--readable', 'bills', 1)), BILL)
-        self.assertEqual(json.loads(self.output('query', '--readable', 'same', text)), BILL)
-        self.assertIn(b'{"total":"12.50","state":1,"due":20260201,"at":1769940000000000,"delay":-60,"ref":[18,',
-                      self.output('get', 'bills', 1))
+        self.assertEqual(json.loads(self.output('get', 'bills', 1)), BILL)
+        self.assertEqual(json.loads(self.output('query', 'same', text)), BILL)
         self.assertEqual(self.output('call', 'twice', '12.0', 0), b'"24.00"\n')
         self.assertEqual(self.to.http('POST', '/commands/twice', '[1.25, 0]')[1], '{"result":"2.50"}\n')
         self.assertIn('state:optional(u8{0=open;1=paid', self.get('/schema')['tables'][0]['meanings']['row'])
-        row = self.get('/openapi.json?typed&readable')['components']['schemas']['table_samples_row']['properties']
+        row = self.get('/openapi.json')['components']['schemas']['table_samples_row']['properties']
         self.assertEqual(row['key']['format'], 'uuid')
         self.assertEqual(row['value']['properties']['state']['enum'], ['open', 'paid', 'shipped'])
 
@@ -80,22 +79,25 @@ class Values(RowsCase):
 
     def test_python_sends_its_own_types(self):
         from flotilla.remote import Client
-        client = self.enterContext(Client(self.to.address, readable=True))
+        client = self.enterContext(Client(self.to.address))
         own = {**BILL, 'total': decimal.Decimal('12.5'), 'state': enum.Enum('State', {'PAID': 'paid'}).PAID,
                'due': datetime.date(2026, 2, 1), 'at': datetime.datetime.fromisoformat('2026-02-01 11:00+01:00'),
                'delay': datetime.timedelta(minutes=-1), 'ref': uuid.UUID(REF)}
-        self.assertEqual(client.query('same', own), BILL)
+        own['level'] = -math.inf
+        read = {**BILL, 'count': 2**53 + 1, 'level': -math.inf}
+        self.assertEqual(client.query('same', own), read)
         client.call('bill', own)
-        self.assertEqual(list(client.rows('bills', index='by_total', key=own['total'])), [(1, BILL)])
+        self.assertEqual(list(client.rows('bills', index='by_total', key=own['total'])), [(1, read)])
         self.assertRaisesRegex(ValueError, 'time zone', client.call, 'bill', {'at': datetime.datetime(2026, 2, 1)})
 
-    def test_an_impossible_value_is_refused_unless_it_is_marked_as_stored(self):
-        self.assertIn('stored:20261399', self.to.http('POST', '/commands/bill', '{"due":20261399}')[1])
-        self.assertIn(b'stored:3', self.verb('put', 'bills', 1, '{"state":3}').stderr)
-        self.assertIn(b'must be a date', self.verb('put', 'rates', '[1,20261399]', 0).stderr)
+    def test_only_a_correction_or_an_import_stores_an_impossible_value(self):
+        for due in '20261399', '"stored:20261399"':
+            self.assertIn('must be a date', self.to.http('POST', '/commands/bill', f'{{"due":{due}}}')[1])
+        self.assertIn(b'must be one of open', self.verb('put', 'bills', 1, '{"state":3}').stderr)
+        self.assertIn(b'must be a date', self.verb('put', 'rates', '["paid",20261399]', 0).stderr)
         odd = {'state': 'stored:3', 'due': 'stored:20261399'}
         self.output('put', 'bills', 1, json.dumps(odd))
-        self.assertIn('is no date', self.remarks('bills', self.output('export', 'bills').decode()))
+        self.remarks('bills', self.output('export', 'bills').decode())
         self.assertEqual(self.bill(), odd)
 
     def test_sql_takes_a_time_as_javascript_writes_it(self):
@@ -105,11 +107,11 @@ class Values(RowsCase):
             self.assertEqual(json.loads(self.to.http('POST', '/sql', statement)[1])['result']['rows'], keys)
 
     def test_keys_have_texts_several_columns_or_numbers(self):
-        self.load('rates', 'day,state,value\n2026-02-01,paid,12\n', '--key-column', 'state,day')
+        self.load('rates', 'day,state,value\n2026-02-01,paid,12.0\n', '--key-column', 'state,day')
         self.assertEqual(self.output('get', 'rates', '["paid","2026-02-01"]'), b'"12.00"\n')
-        self.assertEqual(self.output('ls', 'rates', 'paid'), b'[1,20260201]  "12.00"\n')
-        self.assertIn('--number-from', self.refused('bills', 'total\n0.12\n12\n'))
-        self.load('bills', 'total\n0.12\n12\n', '--number-from', 7)
+        self.assertEqual(self.output('ls', 'rates', 'paid'), b'["paid","2026-02-01"]  "12.00"\n')
+        self.assertIn('--number-from', self.refused('bills', 'total\n0.12\n12.0\n'))
+        self.load('bills', 'total\n0.12\n12.0\n', '--number-from', 7)
         self.assertEqual([row['key'] for row in self.get('/tables/bills?typed&index=by_total&key=12.0')['rows']], [8])
         advice = self.refused('bills', 'total\n5.00\n', '--number-from', 7)
         self.assertIn('above all its keys', advice)
@@ -162,40 +164,37 @@ class Values(RowsCase):
                 self.assertEqual(self.remarks('bills', file, f'{options} {remedy}'), '')
                 self.assertEqual(self.bill(), wanted)
 
-    def test_a_doubtful_file_is_read_as_the_manual_says_with_a_warning(self):
-        for file, usual, remedy, other in (
-                ('id\tnote\n1\t\\N', {'note': '\\N'}, '--null \\N', {}),
-                ('id\tnote\n1\tC:\\new', {'note': 'C:\\new'}, POSTGRES, {'note': 'C:\new'}),
-                ('id,total\n1,1250', {'total': '1250.00'}, '--minor-units total', {'total': '12.50'}),
-                ('id,note\n1,""', {}, '--format plain-csv', {'note': ''}),
-                ('id,note\n1,\\x41', {'note': '\\x41'}, '--hex note', {'note': 'A'}),
-                ('{"id":1,"delay":60000}', {'delay': 'PT16H40M'}, '--time-unit ms', {'delay': 'PT1M'}),
-                ('id,total,level\n1,"12,50",59.913', {'total': '12.50', 'level': 59.913}, '--decimal level=,',
-                 {'total': '12.50', 'level': 59913})):
-            with self.subTest(file):
-                self.assertRegex(self.remarks('bills', file), 'Warning.*' + remedy.split()[0])
-                self.assertEqual(self.bill(), usual)
-                self.assertEqual(self.remarks('bills', file, remedy), '')
-                self.assertEqual(self.bill(), other)
-        for file, note in ('1,""', None), ('1|"a"', 'a'), ('1\tC:\\new\n2\tC:\\Users', 'C:\\new'):
-            self.assertIn('Warning', self.remarks('bills', file, '--columns id,note'))
-            self.assertEqual(self.bill().get('note'), note)
+    def test_a_doubtful_file_is_refused_with_an_option_for_each_meaning(self):
+        for file, *meanings in (
+                ('id\tnote\n1\t\\N', ('--literal note', {'note': '\\N'}), ('--null \\N', {})),
+                ('id\tnote\n1\tC:\\new', ('--escapes no', {'note': 'C:\\new'}), (POSTGRES, {'note': 'C:\new'})),
+                ('id,total\n1,1250', ('--decimal .', {'total': '1250.00'}), ('--minor-units total', {'total': '12.50'})),
+                ('id,note\n1,""', ('--format exact-csv', {}), ('--format plain-csv', {'note': ''})),
+                ('id,note\n1,\\x41', ('--literal note', {'note': '\\x41'}), ('--hex note', {'note': 'A'})),
+                ('{"id":1,"delay":60000}', ('--time-unit s', {'delay': 'PT16H40M'}), ('--time-unit ms', {'delay': 'PT1M'})),
+                ('id,total,level\n1,"12,50",59.913', ('--decimal level=.', {'total': '12.50', 'level': 59.913}),
+                 ('--decimal level=,', {'total': '12.50', 'level': 59913}))):
+            for option, wanted in meanings:
+                with self.subTest(file + option):
+                    self.assertIn(option.split()[0], self.refused('bills', file, '--replace'))
+                    self.assertEqual(self.remarks('bills', file, option), '')
+                    self.assertEqual(self.bill(), wanted)
         self.assertIn('--minor-units', self.refused('bills', 'id,total\n1,12.00', '--minor-units', 'total'))
         self.remarks('bills', 'id\tnote\n1\t{"base64":"QQ=="}', POSTGRES)
         self.assertEqual(self.bill(), {'note': '{"base64":"QQ=="}'})
-        self.assertIn('Decimal<2>', self.remarks('bills', 'id,count\n1,12.00'))
-        self.assertIn('no enumerator', self.remarks('bills', 'id,state\n1,99'))
+        self.assertIn('as a decimal', self.refused('bills', 'id,count\n1,12.00', '--replace'))
+        self.assertIn('--stored-numbers', self.refused('bills', 'id,state\n1,99', '--replace'))
         self.assertIn('no such column', self.refused('bills', 'id,at\n1,5', '--time-unit', 'att=s'))
 
     def test_the_records_of_a_plain_table_have_one_shape(self):
         short, long = '{"id":2,"value":5}', '{"id":1,"value":7,"unit":"kg"}'
         self.assertIn('no table "a" yet', self.remarks('a', long + short))
-        self.assertIn('--whole-rows', self.remarks('b', short + long))
+        self.assertIn('--whole-rows', self.refused('b', short + long))
         self.remarks('b', short + long, '--whole-rows')
         self.assertEqual([self.rows('a'), self.rows('b')], [{'1': long, '2': short}] * 2)
         self.assertIn('no row has it', self.remarks('a', long, '--ignore-column units'))
         self.assertIn('orient="records"', self.refused('a', '{"id":{"0":1,"1":2},"item":{"0":"bolt","1":"nut"}}'))
-        self.assertIn('is an object', self.remarks('a', '{"id":{"$oid":"5f"},"item":"bolt"}'))
+        self.assertIn('is an object', self.refused('a', '{"id":{"$oid":"5f"},"item":"bolt"}'))
 
     def test_an_import_only_raises_a_sequence(self):
         for _ in range(2):

@@ -30,6 +30,7 @@
 #   journal       Measure the journal, the background check and a restore. Argument: the number of rounds.
 #   footprint     Measure what a small program pays: compile time, size, disk, and idle memory and processor time.
 #   compile       Compare the time to compile a source with that of the previous release. Arguments: the sources.
+#   accept        Compare the rate of new loopback connections with that of the previous release, in the preset quick.
 #   allocations   Count allocations per log entry. --stacks says where they happen.
 #   watchers      Let 1,000 watchers follow 10,000 changes per second over HTTP, and kill the leader.
 #                 Arguments: the number of watchers, and the changes per second.
@@ -74,6 +75,13 @@ bench_browser() {
     FLOTILLA_PROGRAM=$PWD/build/release/$cli AUCTION=$PWD/build/release/examples/auction exec node tests/page/bench.mjs
 }
 
+bench_accept() {
+  local commit
+  commit=$(git rev-parse "$(awk 'END { print $2 }' tests/release/commits.txt)")
+  install_missing "${queries_packages[@]}"
+  build quick $cli && build_revision "$commit" && exec python3 -B tests/bench/accept.py {"build/upgrade/$commit/",}build/quick/$cli
+}
+
 bench_watchers() {
   build release $cli tests/http/test_watchers &&
     FLOTILLA_PROGRAM=$PWD/build/release/$cli WATCHERS=${1:-1000} CHANGES_PER_SECOND=${2:-10000} SECONDS_LONG=20 \
@@ -97,7 +105,7 @@ install_missing "${library_packages[@]}"
 case ${1:-} in
   '') bench_manual ;;
   -*) build_peers && exec "${compare[@]}" "$@" ;;
-  browser | domain | watchers) "bench_$1" "${@:2}" ;;
+  accept | browser | domain | watchers) "bench_$1" "${@:2}" ;;
   compile) exec tests/bench/compile_time.py "${@:2}" ;;
   footprint) build release packaging/libflotilla-c.so.1 && exec tests/install/footprint.py build/release ;;
   *)

@@ -19,7 +19,7 @@ import contents
 import wire
 import workload
 from program import PATIENCE, Member, Program, wait_until
-from record import BEGIN, FOLLOWER_OPTIONS, LEADER_OPTIONS, SETS, SOON, has_key, unread_events
+from record import BEGIN, FOLLOWER_OPTIONS, LEADER_OPTIONS, SETS, SOON, has_key, release, unread_events
 from wire import ADMINISTRATION, CLIENTS, CONSENSUS, FOLLOWER, FORWARDING, HELLO, LEADER, SNAPSHOTS, number
 
 DIRECTORIES = ('closed', 'killed', 'killed_with_copy')
@@ -87,12 +87,14 @@ def same_news(old, new):
     return same(0, 24)(old, new) and same(32, 45)(old, new) and same(53)(old, new)
 
 
-def release(member):
-    """Does what a restore asks of its operator."""
-    member.wait()
-    member.run('token', 'confirm')
-    for consumer in json.loads(member.run('consumer', 'list', '--json')):
-        member.run('consumer', 'reset', consumer['name'])
+def with_booleans(step):
+    """Over HTTP, 1.x gave the bytes of a standard command that answers yes or no. The first byte is that answer."""
+    if step['words'][0] != 'http' or step['varies'] or step['failed']:
+        return step
+    status, body, *rest = step['answer']
+    if not (found := re.match(r'\{"result":"\\u000([012])', body)):
+        return step
+    return step | {'answer': [status, f'{{"result":{json.dumps(found[1] == "1")}}}\n', *rest]}
 
 
 def released_tables(member):
@@ -193,7 +195,7 @@ class Golden:
         with self.member('killed') as member:
             member.wait()
             request = next(step for step in self.expected['steps'] if 'Idempotency-Key:order-17' in step['words'])
-            self.assertEqual(workload.run(member, [request]), [request])
+            self.assertEqual(workload.run(member, [request]), [with_booleans(request)])
             self.assertEqual(member.run('ls', 'orders'), '')
             script = next(step['words'][1] for step in self.expected['steps'] if step['words'][0] == 'EVALSHA')
             with member.redis() as client:
@@ -212,7 +214,7 @@ class Golden:
         with self.member('new') as member:
             member.wait()
             for old, new in zip(self.expected['steps'], workload.run(member, self.expected['steps'])):
-                self.assertEqual(old, new, old['words'][:5])
+                self.assertEqual(with_booleans(old), new, old['words'][:5])
 
 
 class OfFirstMajor(Golden):
@@ -254,6 +256,7 @@ class OfThisMajor(Golden):
             member.close()
         found = contents.of_file(member.directory / 'state/data.mdb')
         self.assertEqual(found['tables'].pop('wire'), [['replicated', 'yes']])
+        self.assertEqual(found['tables'].pop('flotilla:tokens'), [])  # see released_tables()
         self.check_contents(found, 'closed', 'tables')
 
     def test_a_leader_admits_the_recorded_follower_and_runs_its_calls(self):

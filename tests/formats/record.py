@@ -87,11 +87,19 @@ def record_files(program, scratch, out):
     (out / 'expected.json').write_text(json.dumps(expected, indent=1))
 
 
+def release(member):
+    """Does what a restore asks of its operator."""
+    member.wait()
+    member.run('token', 'confirm')
+    for consumer in json.loads(member.run('consumer', 'list', '--json')):
+        member.run('consumer', 'reset', consumer['name'])
+
+
 def prepare_members(program, scratch, out):
     """The log of a restored member begins after the backup, so a member that joins it needs a snapshot."""
     program.run('restore', out / 'backup', scratch / 'restored')
     with Member(program, scratch / 'restored', *LEADER_OPTIONS) as leader:
-        leader.wait()
+        release(leader)
         wait_until('the due timers have run', lambda: len(contents.of_member(leader)['timers']) == 1)
         leader.close()
     copy(leader.directory, out / 'leader')
@@ -136,7 +144,9 @@ def record_members(program, scratch, out):
             provoke(LEADER, ADMINISTRATION, last(FOLLOWER, CONSENSUS, HELLO))
             provoke(FOLLOWER, FORWARDING, last(FOLLOWER, CONSENSUS, HELLO), last(LEADER, FORWARDING, 1))
     refused = [one for one in recorder.messages[len(replication):] if one.dialed == FOLLOWER and one.tag == FORWARDING]
-    wire.save(replication + refused, out / 'replication.wire')
+    # The leader may dial the follower before that knows its cluster, and is then turned away.
+    early = {one.connection for one in replication if one.answers and b'belongs to no cluster yet' in one.raw}
+    wire.save([one for one in replication if one.connection not in early] + refused, out / 'replication.wire')
     wire.save([one for one in recorder.messages if one.dialed == LEADER and one.tag != CONSENSUS], out / 'requests.wire')
 
 

@@ -109,7 +109,7 @@ class Golden(unittest.TestCase):
 
     def check_complete(self, member):
         self.assertEqual(member.run('migrate'), 'There is nothing to do.\n')
-        self.assertRegex(member.run('timers'), r'\A.* appoint  \[1, 2\]\n\Z')
+        self.assertRegex(member.run('timers'), r'\A.* appoint  \[1, "admin"\]\n\Z')
         self.assertEqual(select(member, 'select key, owner from cards'), [[5, 5]])
         self.assertEqual(select(member, 'select key from accounts where balance = 70 order by key'), [[7], [70]])
         for error, *call in ('violated', 'set_balance', 7, -1), ('dangling', 'issue_card', 3):

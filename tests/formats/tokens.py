@@ -62,7 +62,9 @@ def check_all(members, tokens, wanted, *request):
 
 
 def stored(member):
-    return [json.loads(member.run('token', 'list', '--json')),
+    tokens = json.loads(member.run('token', 'list', '--json'))
+    require(not any([one.pop('suspended') for one in tokens]), 'a token is suspended')
+    return [tokens,
             *(member.run('export', f'flotilla:{table}') for table in ('tokens', 'consumers'))]
 
 

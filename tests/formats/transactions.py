@@ -62,7 +62,7 @@ def basis_of(member, **read):
 
 
 def commit(member, request, body):
-    return post(member, '/batch/commit', body, f'Idempotency-Key:{request}')
+    return post(member, '/batch/commit', {'name': request, 'args': []} | body, f'Idempotency-Key:{request}')
 
 
 def rows_of(member):
@@ -131,11 +131,11 @@ class Golden(unittest.TestCase):
         self.program = program_at(SOON, self.files)
 
     def check(self, member):
-        # In the recorded order, forgotten requests would run again with the same outcomes.
-        for request, (body, (status, answer)) in reversed(self.expected['outcomes'].items()):
-            repeated = commit(member, request, body)
-            self.assertEqual((repeated[0], repeated[1].get('result'), repeated[1].get('name')),
-                             (status, answer.get('result'), answer.get('name')), request)
+        # Release 1.3 remembered no name or arguments, so no request can be shown to be a repetition.
+        for request, (body, _) in self.expected['outcomes'].items():
+            status, answer = commit(member, request, body)
+            self.assertEqual(status, 400, request)
+            self.assertIn('already used', answer['error'])
         self.assertEqual(rows_of(member), self.expected['rows'])
         member.run('backup', self.files / 'now')
         now, recorded = (contents.of_file(self.files / name)['tables'] for name in ('now', 'backup'))

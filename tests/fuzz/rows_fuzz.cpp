@@ -75,7 +75,7 @@ Reading reading_of(unsigned options) {
 
 void round_trip(const Pair& pair, const Reading& first, Pair (*stored)(const Row&), unsigned choice) {
   Writing how{static_cast<Format>(choice % 4)};
-  if (!first.recorded.empty()) how.recorded = first.recorded[0].readable(choice / 4 % 2 == 1);
+  if (!first.recorded.empty()) how.recorded = first.recorded[0];
   std::string text;
   check(begin_writing(how, text)(pair.first, pair.second, text).has_value(), "a row cannot be exported");
   std::vector<Row> again;

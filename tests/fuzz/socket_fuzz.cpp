@@ -43,7 +43,7 @@ extern "C" int LLVMFuzzerInitialize(int* count, char*** words) {
   return test::write_seeds(
       *count, *words,
       {R"({"token":"flt_a","protocol":2})", R"({"id":1,"stop":true})",
-       R"({"id":2,"command":"put","args":["t",{"a":1}],"request_id":"r","readable":true})",
+       R"({"id":2,"command":"put","args":["t",{"a":1}],"request_id":"r","with_type":true})",
        R"({"id":3,"query":"q","args":[],"at_least":7})",
        R"({"id":4,"sql":"SELECT ?","args":[1],"once":true,"consistency":"at_least:7","timeout_ms":9})",
        "1" + row + "2|3" + row + "4"});

@@ -53,7 +53,7 @@ const std::string sample_commit =
     R"([[1,true]],[1,[2,"x"]],["1.00","2026-02-01",[]]]}]})";
 const std::vector<std::string> seed_commits{
     R"({"writes":[{"table":"accounts","key":"a","value":{"cents":5}},{"table":"postings","key":1,"value":["a"]}]})",
-    R"({"writes":[{"table":"bookings","key":1,"value":{"room":7,"price":70}}],"label":"book","result":{"a":[1]}})",
+    R"({"writes":[{"table":"bookings","key":1,"value":{"room":7,"price":70}}],"name":"book","args":[1],"result":{"a":[1]}})",
     sample_commit, R"({"writes":[{"table":"accounts","key":{"base64":"YQ=="},"remove":true}]})",
     R"({"error":"too little"})"};
 const std::vector<std::string> seed_reads{R"({"table":"accounts","keys":["a",""]})",

@@ -58,14 +58,17 @@ TEST_CASE("an index cannot be read before it is ready, and has the writes from b
   db.begin_step(0);
   REQUIRE(db.run_until([&] { return db.status(0).steps.size() == 1; }));
   begin_slowly(db);
-  for (int id = 0; db.status(0).steps.at(0).rows_done < 100; id = (id + 37) % 320) {
-    CHECK_SAYS(db.call(0, save, id, "new", 1), "not enforced yet");
+  CHECK_SAYS(db.call(0, save, 0, "new", 1), "not enforced yet");
+  int rounds = 0;
+  for (int id = 0;; ++rounds, id = (id + 37) % 320) {
     if (db.txn().table("users").contains(encode_key(id))) REQUIRE_OK(db.call(0, save, id, std::to_string(id), 1));
     REQUIRE_OK(db.call(0, erase, (id + 1) % 320));
+    if (db.status(0).steps.at(0).rows_done >= 100) break;
     const ReadTxn txn = db.txn();
     if (id % 10 == 0) REQUIRE_OK(model::verify(txn, program_1()));
     CHECK_THROWS_WITH(users_1(txn).by(by_email), doctest::Contains(R"(not_ready ["users","by_email"])"));
   }
+  CHECK(rounds > 20);
   REQUIRE_OK(db.settle());
   const ReadTxn txn = db.txn();
   CHECK(users_1(txn).by(by_email).count() == users_1(txn).size());

@@ -221,15 +221,15 @@ TEST_CASE("each way that the refusal of a new name or a wider type offers leads 
   const std::string admin = R"-("news": "bool", "state": "enum(on, off)", "size": "f32")-";
   for (const Case& one :
        std::vector<Case>{{R"-("admin": "bool", "state": "enum(on, off)", "size": "f32")-", "renamed",
-                          R"(1{"admin":true,"state":0,"size":0.5})"},
+                          R"(1{"admin":true,"state":"on","size":0.5})"},
                          {R"-("admin": "bool", "state": "enum(on, off)", "size": "f32")-", "Otherwise",
-                          R"(1{"admin":false,"state":0,"size":0.5})"},
+                          R"(1{"admin":false,"state":"on","size":0.5})"},
                          {R"-("news": "bool", "state": "enum(up, off)", "size": "f32")-", "renamed",
-                          R"(1{"news":true,"state":0,"size":0.5})"},
+                          R"(1{"news":true,"state":"up","size":0.5})"},
                          {R"-("news": "bool", "state": "enum(on, new)", "size": "f32")-", "Otherwise",
-                          R"(1{"news":true,"state":0,"size":0.5})"},
+                          R"(1{"news":true,"state":"on","size":0.5})"},
                          {R"-("news": "optional(bool)", "state": "enum(on, off)", "size": "optional(f64)")-", "Add",
-                          R"(1{"news":true,"state":0,"size":0.5})"}}) {
+                          R"(1{"news":true,"state":"on","size":0.5})"}}) {
     Life life(tables(users(admin)), 1, {}, Steps::as_in_options);
     REQUIRE_OK(put(life, "users", 1, R"({"news": true, "state": "on", "size": 0.5})"));
     const std::string refusal = problem_of(life.open(tables(users(one.row))));

@@ -49,7 +49,7 @@ test('the form has a field for each value, and sends it exactly', async () => {
   await page.getByLabel('Edit as JSON').uncheck();
   await press(page, 'Run command');
   await shows(page, '#result', [1]);
-  const { value } = await (await page.member.fetch('/tables/bills/1?typed&readable')).json();
+  const { value } = await (await page.member.fetch('/tables/bills/1?typed')).json();
   assert.deepEqual(value, {
     ...typed,
     state: 'shipped',

@@ -92,7 +92,7 @@ test('a live query follows the commands, also after its member has restarted, un
   await auction.run('status', '--wait');
   await auction.bid('bob', 1, large + 4n);
   await shows(page, price, [large + 4n]);
-  const ended = page.waitForEvent('requestfailed', (request) => request.url().endsWith('/board?readable&watch'));
+  const ended = page.waitForEvent('requestfailed', (request) => request.url().endsWith('/board?watch'));
   await page.getByLabel('Follow live').uncheck();
   await ended;
   await says(page, '#outcome', /^The result/);

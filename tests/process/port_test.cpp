@@ -184,8 +184,10 @@ TEST_SUITE("process.port") {
           stream->async_write("again", [&, stream](Result<void>) { ++ended; });
         });
       };
-      REQUIRE(
-          member.db.service(echo_tag, [&](Stream s) { flood(std::make_shared<Stream>(std::move(s))); }).has_value());
+      REQUIRE(member.db
+                  .service(
+                      echo_tag, [&](Stream s) { flood(std::make_shared<Stream>(std::move(s))); }, Admit::anyone)
+                  .has_value());
       for (int number = 0; number < 10; ++number) {
         RawClient client(member.db.status().listen);
         if (number % 2 == 0) client.reset_on_close();

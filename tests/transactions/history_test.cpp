@@ -183,7 +183,7 @@ class History {
     if (left > 1) return cluster_.after(draw(60) * 1ms, [this, number, left] { read(number, left - 1); });
     for (int copies = 1 + draw(2); copies > 0; --copies)
       cluster_.after(draw(100) * 1ms,
-                     [this, number, call = attempt.commit(std::to_string(number))] { send(number, call); });
+                     [this, number, call = attempt.commit(std::to_string(number), "")] { send(number, call); });
   }
 
   void send(std::size_t number, const detail::Commit& call) {

@@ -40,7 +40,9 @@ class Desk {
     return answer.substr(rows, end - rows);
   }
   std::string commit(const std::string& writes, const std::string& id = "", const std::string& more = "") {
-    return post("commit", "\"writes\":[" + writes + "]" + more, id.empty() ? "" : "Idempotency-Key: " + id + "\r\n");
+    const std::string name = test::has(more, R"("name")") ? "" : R"(,"name":"book","args":[{"a":1,"b":2}])";
+    return post("commit", "\"writes\":[" + writes + "]" + name + more,
+                id.empty() ? "" : "Idempotency-Key: " + id + "\r\n");
   }
   void use_token(const std::string& name, const model::Rights& rights) {
     token = model::create_token(server.db(), name, rights).value();
@@ -101,16 +103,21 @@ TEST_CASE("requests: a resent commit gets its first answer, although it would no
   check_answer(desk.commit(new_booking, "r/1", R"(,"result":6)"), "200", "5");
   check_answer(desk.commit(R"({"table":"bookings","key":1,"value":7})", "r/1"), "200", "5");
   check_answer(desk.commit("", "r/1", R"(,"error":"too little")"), "200", "5");
-  check_answer(desk.commit(new_booking, "r/1", R"(,"label":"other")"), "400", "already used");
+  check_answer(desk.commit(new_booking, "r/1", R"(,"name":"book","args":[{"b": 2, "a": 1}])"), "200", "5");
+  check_answer(desk.commit(new_booking, "r/1", R"(,"name":"book","args":[{"a":1,"b":3}])"), "400", "already used");
+  check_answer(desk.commit(new_booking, "r/1", R"(,"name":"other","args":[{"a":1,"b":2}])"), "400", "already used");
+  check_answer(desk.commit(new_booking, "t/1", R"(,"name":"book")"), "400", "`args`");
   desk.basis.clear();
   check_answer(desk.commit("", "s/1", R"(,"error":"transaction_conflict [\"a\",1]")"), "422", "has failed");
-  check_answer(desk.commit(new_booking, "s/1"), "422", "has failed");
+  check_answer(desk.commit(new_booking, "s/1"), "409", "an earlier commit");
+  check_answer(desk.commit(new_booking, "s/2"), "200");
 }
 
 TEST_CASE("requests: before the migration, a client is told to try again, and its key stays unused") {
   test::HttpServer server({}, 1U << 20, program(), {}, {[](Options& options) { options.auto_migrate = false; }});
   const auto commit = [&] {
-    return server.ask("POST", "/batch/commit", "{\"writes\":[" + new_booking + "]}", "Idempotency-Key: r/1\r\n");
+    return server.ask("POST", "/batch/commit", R"({"name":"book","args":[],"writes":[)" + new_booking + "]}",
+                      "Idempotency-Key: r/1\r\n");
   };
   check_answer(server.ask("POST", "/batch/read", "{" + first_booking + "}"), "HTTP/1.1 503", "flotilla migrate");
   check_answer(commit(), "HTTP/1.1 503", "flotilla migrate");

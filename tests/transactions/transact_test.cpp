@@ -25,7 +25,7 @@ class Hotel : public test::Cluster {
     REQUIRE_OK(db().migrate());
   }
   DB& db() { return (*this)[0]; }
-  Result<void> run(const Work& work, const CallOptions& options = {}) { return db().transact(work, options); }
+  Result<void> run(const Work& work, const CallOptions& options = {}) { return db().transact("work", work, options); }
   /// It uses another thread, so that it also works during a transaction.
   template <class Table>
   Result<void> put(const Table& table, const typename Table::Key& key, const typename Table::Value& row) {
@@ -52,7 +52,7 @@ class Hotel : public test::Cluster {
     Transaction txn(attempt);
     REQUIRE_OK(attempt.run([&] { return work(txn), Bytes(); }));
     REQUIRE_OK(attempt.ending());
-    return attempt.commit("test");
+    return attempt.commit("test", "");
   }
   Result<Bytes> commit(const detail::Commit& call, const CallOptions& options = {}) {
     std::promise<Result<Bytes>> ended;
@@ -258,24 +258,55 @@ TEST_CASE("transact: a repeated request gets the first ending, also after confli
   Hotel hotel;
   REQUIRE_OK(hotel.put(accounts, "a", {200}));
   int runs = 0;
-  const auto withdraw = [&](Transaction& txn) {
+  const auto withdraw = [&](Transaction& txn, int amount) {
     const std::int64_t cents = accounts(txn).at("a").cents;
     if (++runs < 4) REQUIRE_OK(hotel.put(accounts, "a", {100 + runs}));
-    if (cents < 80) throw std::runtime_error("too little");
-    txn.put(accounts, "a", {cents - 80});
-    return cents - 80;
+    if (cents < amount) throw std::runtime_error("too little");
+    txn.put(accounts, "a", {cents - amount});
+    return cents - amount;
   };
-  CHECK(hotel.db().transact(withdraw, {.request_id = "invoice"}).value() == 23);
+  const auto call = [&](const char* id, int amount = 80, const char* name = "withdraw") {
+    return hotel.db().transact(name, withdraw, {.request_id = id}, amount);
+  };
+  CHECK(call("invoice").value() == 23);
   CHECK(runs == 4);
   hotel.restart(program());
-  CHECK(hotel.db().transact(withdraw, {.request_id = "invoice"}).value() == 23);
+  CHECK(call("invoice").value() == 23);
   CHECK(runs == 5);
-  CHECK_SAYS(hotel.db().transact(withdraw, {.request_id = "other"}), "too little");
-  REQUIRE_OK(hotel.put(accounts, "a", {500}));
-  CHECK(hotel.db().transact(withdraw, {.request_id = "invoice"}).value() == 23);
-  CHECK_SAYS(hotel.db().transact(withdraw, {.request_id = "other"}), "too little");
+  CHECK_SAYS(call("other"), "too little");
+  REQUIRE_OK(hotel.put(accounts, "a", {580}));
+  CHECK(call("invoice").value() == 23);
+  CHECK(call("other").value() == 500);  // its failure has had no effect
+  CHECK(call("other").value() == 500);
+  CHECK_SAYS(call("invoice", 81), "already used");
+  CHECK_SAYS(call("invoice", 80, "refund"), "already used");
+  CHECK_SAYS(hotel.db().transact([](Transaction&) {}, {.request_id = "new"}), "needs a name");
   CHECK_SAYS(hotel.run([](Transaction&) {}, {.request_id = "invoice"}), "already used");
   CHECK(hotel.cents("a") == 500);
+}
+
+TEST_CASE("transact: a request id that release 1.3 has remembered never takes effect again") {
+  Hotel hotel;
+  const Work open = [](Transaction& txn) { txn.put(accounts, "a", {7}); };
+  detail::Commit earlier = hotel.prepare(open);
+  earlier.args[0] = "C++";  // its label
+  std::promise<Result<Bytes>> done;
+  detail::start_commit(hotel.db(), earlier, [&](Result<Bytes> result) { done.set_value(std::move(result)); },
+                       {.request_id = "r/1"});
+  REQUIRE_OK(done.get_future().get());
+  REQUIRE_OK(hotel.put(accounts, "a", {8}));
+  CHECK_SAYS(hotel.run(open, {.request_id = "r"}), "the earlier call has run");
+  CHECK(hotel.cents("a") == 8);
+}
+
+TEST_CASE("transact: without a request id, the result may have any type") {
+  Hotel hotel;
+  const auto result = hotel.db().transact([](Transaction& txn) {
+    txn.put(accounts, "a", {7});
+    return std::make_unique<std::string>(1 << 20, 'x');
+  });
+  CHECK(result.value()->size() == 1 << 20);
+  CHECK(hotel.cents("a") == 7);
 }
 
 TEST_CASE("transact: after too many conflicts it names the row, and a later call with its id goes on") {
@@ -324,8 +355,10 @@ TEST_CASE("transact: each limit is refused with its own cause") {
              "1 MiB");
   CHECK(scans < 100);
   CHECK_SAYS(hotel.put(accounts, "a", {0, std::string(600 << 10, 'x')}), "Use several transactions");
-  CHECK_SAYS(hotel.db().transact([](Transaction& txn) { return txn.remove(accounts, "a"), std::string(70'000, 'x'); }),
-             "64 KiB");
+  CHECK_SAYS(
+      hotel.db().transact("close", [](Transaction& txn) { return txn.remove(accounts, "a"), std::string(70'000, 'x'); },
+                          {.request_id = "r"}),
+      "64 KiB");
 }
 
 TEST_CASE("transact: a token needs the permission for each table that is read or written, also in the log") {

@@ -47,12 +47,11 @@ class Client(SchemaCase):
         (self.files / 'node_modules').symlink_to(MODULES)
         shutil.copy(HERE / 'package.json', self.files)
 
-    def test_both_descriptions_are_valid(self):
+    def test_the_description_is_valid(self):
         member = self.filled('indexes')
-        for name, target in ('plain.json', '/openapi.json'), ('typed.json', '/openapi.json?typed'):
-            (self.files / name).write_text(member.http('GET', target)[1], encoding='latin-1')
+        (self.files / 'typed.json').write_text(member.http('GET', '/openapi.json')[1], encoding='latin-1')
         (self.files / 'wrong.json').write_text((self.files / 'typed.json').read_text().replace('"in":', '"at":', 1))
-        checked = self.node('--input-type=module', '--eval', VALIDATE, 'plain.json', 'typed.json', 'wrong.json')
+        checked = self.node('--input-type=module', '--eval', VALIDATE, 'typed.json', 'wrong.json')
         self.assertEqual({line.split()[0] for line in checked.stdout.splitlines()}, {'wrong.json'},
                          checked.stdout + checked.stderr)
 
@@ -62,7 +61,7 @@ class Client(SchemaCase):
         self.call(member, 'store', [1, 'hall'], [1, 2, 3, {}, {}, [0, 4], ['top', [['inner', [['core', []]]]]]])
         rights = '--command save --command relocate --command buy --query * --read users --read things'
         token = self.ask(member, 'token', 'create', 'web', *rights.split()).strip()
-        status, description, _ = member.http('GET', '/openapi.json?typed', '', f'Authorization:Bearer {token}')
+        status, description, _ = member.http('GET', '/openapi.json', '', f'Authorization:Bearer {token}')
         self.assertEqual(status, 200, description)
         (self.files / 'api.json').write_text(description, encoding='latin-1')
         made = self.node(MODULES / '.bin/openapi-typescript', 'api.json', '-o', 'api.ts')
@@ -100,8 +99,9 @@ class Client(SchemaCase):
     def run_typed(self, name, member):
         """Compiles a program of this directory with the member's types, and runs it."""
         shutil.copy(HERE / f'{name}.ts', self.files)
-        compiler = [MODULES / '.bin/tsc', '--strict', '--skipDefaultLibCheck', '--target', 'es2022', '--module',
-                    'nodenext', '--typeRoots', HERE / '../javascript/node_modules/@types', '--types', 'node']
+        tools = HERE / '../javascript/node_modules'
+        compiler = [tools / '.bin/tsc', '--strict', '--skipDefaultLibCheck', '--target', 'es2025', '--module',
+                    'nodenext', '--typeRoots', tools / '@types', '--types', 'node']
         for words in [GENERATOR, member.address, 'api.ts'], [*compiler, f'{name}.ts'], [f'{name}.js', member.address]:
             ran = self.node(*words)
             self.assertEqual(ran.returncode, 0, ran.stdout + ran.stderr)
@@ -110,10 +110,8 @@ class Client(SchemaCase):
         member = self.serve(application('values'))
         self.ask(member, 'migrate')
         self.install_our_client()
-        for name, target in ('plain.json', '/openapi.json'), ('stored.json', '/openapi.json?typed'):
-            (self.files / name).write_text(member.http('GET', target)[1], encoding='latin-1')
-        self.assertIn('Use /openapi.json?typed', self.node(GENERATOR, 'plain.json', 'plain.ts').stderr)
-        made = self.node(GENERATOR, 'stored.json', 'stored.ts')
+        (self.files / 'api.json').write_text(member.http('GET', '/openapi.json')[1], encoding='latin-1')
+        made = self.node(GENERATOR, 'api.json', 'from_file.ts')
         self.assertEqual(made.returncode, 0, made.stderr)
         self.run_typed('typed', member)
 

@@ -17,9 +17,10 @@ const centsOf = (client, name) => client.transact(async (txn) => (await txn.get(
 
 async function withdraw(txn, name, cents) {
   const account = await txn.get('accounts', name);
-  if (account.cents < cents) throw new RangeError('too little');
-  txn.put('accounts', name, { ...account, cents: account.cents - cents });
-  return account.cents - cents;
+  const left = account.cents - BigInt(cents);
+  if (left < 0) throw new RangeError('too little');
+  txn.put('accounts', name, { ...account, cents: left });
+  return left;
 }
 
 before(async () => {
@@ -51,13 +52,13 @@ test('it reads keys, ranges and SQL, and returns the result or throws the except
   const client = connect(context, members);
   await store(client, 'a', 100);
   await store(client, 'b', 2n ** 60n);
-  assert.equal(await client.transact((txn) => withdraw(txn, 'a', 30)), 70);
+  assert.equal(await client.transact((txn) => withdraw(txn, 'a', 30)), 70n);
   await assert.rejects(client.transact((txn) => withdraw(txn, 'a', 80)), RangeError);
   await client.transact(async (txn) => {
-    assert.deepEqual(await txn.getMany('accounts', ['a', 'none']), [{ cents: 70, email: null }, undefined]);
+    assert.deepEqual(await txn.getMany('accounts', ['a', 'none']), [{ cents: 70n, email: null }, undefined]);
     assert.deepEqual(await txn.rows('accounts', { index: 'by_cents', reverse: true, limit: 1 }),
       [{ key: 'b', value: { cents: 2n ** 60n, email: null } }]);
-    assert.deepEqual((await txn.sql('SELECT cents FROM accounts WHERE key = ?', ['a'])).rows, [[70]]);
+    assert.deepEqual((await txn.sql('SELECT cents FROM accounts WHERE key = ?', ['a'])).rows, [[70n]]);
     txn.remove('accounts', 'b');
   });
   assert.equal(await centsOf(client, 'b'), undefined);
@@ -71,6 +72,8 @@ test('mistakes are refused and change nothing', async (context) => {
   await refuses((txn) => txn.put('accounts', 'm', txn.get('accounts', 'm')), /promise/);
   await refuses((txn) => txn.put('accounts', 'm', { cents: 2, email: undefined }), /omits fields/);
   await refuses((txn) => txn.rows('accounts', { key: undefined }), /undefined/);
+  for (const range of [{ key: { tenant: undefined } }, { to: undefined }, { from: [undefined] }]) await refuses((txn) => txn.rows('accounts', range), /undefined/);
+  await refuses((txn) => txn.put('accounts', 'm', { cents: 2, email: NaN }), /email must be text/);
   await refuses((txn) => txn.rows('accounts', { start: 'a' }), /"start" is unknown/);
   await refuses((txn) => txn.get('acounts', 'm').catch(() => txn.remove('accounts', 'm')), /acounts/);
   await refuses((txn) => (txn.remove('accounts', 'm'), txn.get('accounts', 'n').catch(() => {})), /first write/);
@@ -82,13 +85,13 @@ test('mistakes are refused and change nothing', async (context) => {
   await refuses(async (txn) => (await txn.get('accounts', 'n'), client.transact((inner) => withdraw(inner, 'm', 1))), /within another/);
   const kept = await client.transact((txn) => txn);
   assert.throws(() => kept.remove('accounts', 'm'), /has ended/);
-  assert.equal(await centsOf(client, 'm'), 1);
+  assert.equal(await centsOf(client, 'm'), 1n);
 });
 
 test('a function may write while reads that it has begun earlier are running', async (context) => {
   const client = connect(context, members);
   await Promise.all(['p', 'q'].map((name) => store(client, name, 10)));
-  assert.deepEqual(await client.transact((txn) => Promise.all(['p', 'q'].map((name) => withdraw(txn, name, 1)))), [9, 9]);
+  assert.deepEqual(await client.transact((txn) => Promise.all(['p', 'q'].map((name) => withdraw(txn, name, 1)))), [9n, 9n]);
 });
 
 test('concurrent reads all join the basis, and a conflict that was caught still ends the attempt', async (context) => {
@@ -102,7 +105,7 @@ test('concurrent reads all join the basis, and a conflict that was caught still 
       await txn.get('accounts', 'other').catch(() => {});
       return rows[names.indexOf(changed)]?.cents;
     });
-    assert.equal(seen, 5);
+    assert.equal(seen, 5n);
   }
 });
 
@@ -110,17 +113,22 @@ test('a rerun follows the conflicts to the first result, and too many conflicts 
   const client = connect(context, members);
   await store(client, 'r', 100);
   let runs = 0;
-  const pay = async (txn) => {
-    const left = await withdraw(txn, 'r', 80);
+  const pay = async (txn, name, cents) => {
+    const left = await withdraw(txn, name, cents);
     if (++runs < 3) await store(client, 'r', 100 + runs);
     return left;
   };
-  assert.equal(await client.transact(pay, { requestId: 'invoice' }), 22);
-  assert.equal(await client.transact(pay, { requestId: 'invoice' }), 22);
-  await assert.rejects(client.transact(pay, { requestId: 'other' }), RangeError);
-  await store(client, 'r', 500);
-  await assert.rejects(client.transact(pay, { requestId: 'other' }), /too little/);
-  assert.equal(await centsOf(client, 'r'), 500);
+  const call = (requestId, options) => client.transact(pay, { requestId, name: 'pay', args: ['r', 80], ...options });
+  assert.equal(await call('invoice'), 22n);
+  assert.equal(await call('invoice'), 22n);
+  await assert.rejects(call('other'), RangeError);
+  await store(client, 'r', 580);
+  assert.equal(await call('other'), 500n);  // its failure has had no effect
+  await assert.rejects(call('invoice', { name: 'refund' }), /already used/);
+  await assert.rejects(call('invoice', { args: ['r', 81] }), /already used/);
+  await assert.rejects(client.transact(pay, { requestId: 'new' }), /needs a `name`/);
+  await assert.rejects(call('new', { args: ['r', 80, new (class { #cents = 5; get cents() { return this.#cents; } })()] }), /compares `args`/);
+  assert.equal(await centsOf(client, 'r'), 500n);
   const unlucky = async (txn) => (await withdraw(txn, 'r', 1), store(client, 'r', ++runs));
   await assert.rejects(client.transact(unlucky, { timeoutMs: 4000 }), (error) => error instanceof Conflict && /the row "r"/.test(error.message));
 });
@@ -129,13 +137,46 @@ test('a member without the routes is skipped, and a lost answer is reported with
   const client = connect(context, members);
   await store(client, 'l', 100);
   const older = await relay(context, (response) => response.writeHead(404, { 'Flotilla-Error': 'not_found' }).end('{"error":"no such path"}'));
-  assert.equal(await centsOf(connect(context, [older, ...members]), 'l'), 100);
+  assert.equal(await centsOf(connect(context, [older, ...members]), 'l'), 100n);
   const lossy = await relay(context, (response, status, body, path) => path.includes('commit') ? response.destroy() : response.writeHead(status).end(body));
   const pay = (txn) => withdraw(txn, 'l', 30);
-  const unknown = await connect(context, [lossy], undefined, 3000).transact(pay).catch((error) => error);
+  const unknown = await connect(context, [lossy], undefined, 3000).transact(pay, { name: 'pay', args: [] }).catch((error) => error);
   assert.ok(unknown instanceof OutcomeUnknown);
-  assert.equal(await client.transact(pay, { requestId: unknown.requestId }), 70);
-  assert.equal(await centsOf(client, 'l'), 70);
+  assert.equal(await client.transact(pay, { requestId: unknown.requestId, name: 'pay', args: [] }), 70n);
+  assert.equal(await centsOf(client, 'l'), 70n);
+});
+
+test('only a request id needs a result that can be kept, and a repeated call gets its types', async (context) => {
+  const client = connect(context, members);
+  const returning = (result) => (txn) => (txn.put('accounts', 'x', { cents: 1, email: null }), result);
+  for (const result of [[undefined], new URL('http://a/'), 'x'.repeat(1e5)]) assert.equal(await client.transact(returning(result)), result);
+  const options = { requestId: 'types', name: 'types', args: [] };
+  await assert.rejects(client.transact(returning(new URL('http://a/')), options), /the result of the function/);
+  const result = { a: [undefined, 1n, -0, NaN, new Date(5), Uint8Array.of(65), new Map([[1, new Set(['2'])]])] };
+  await client.transact(returning(result), options);
+  assert.deepEqual(await client.transact(returning(null), options), result);
+});
+
+test('a timeout or a signal ends the wait for a function, which cannot write afterwards', async (context) => {
+  const client = connect(context, members);
+  let kept;
+  const silent = (txn) => (kept = txn, new Promise(() => {}));
+  await assert.rejects(client.transact(silent, { timeoutMs: 50 }), { code: 'timeout' });
+  await assert.rejects(client.transact(silent, { signal: AbortSignal.timeout(50) }), { name: 'TimeoutError' });
+  assert.throws(() => kept.remove('accounts', 'a'), /has ended/);
+});
+
+test('commits run side by side', async (context) => {
+  const count = 5;
+  const held = [];
+  const gathering = await relay(context, (response, status, body, path) => {
+    const answer = () => response.writeHead(status).end(body);
+    if (!path.includes('commit')) answer();
+    else if (held.push(answer) >= count) held.forEach((one) => one());
+  });
+  const client = connect(context, [gathering]);
+  await Promise.all(Array.from({ length: count }, (_, at) => store(client, `side${at}`, at)));
+  assert.equal(held.length, count);
 });
 
 test('withdrawals are exact through a killed leader', async (context) => {
@@ -147,7 +188,7 @@ test('withdrawals are exact through a killed leader', async (context) => {
       if (results.push(await client.transact((txn) => withdraw(txn, 'k', 1))) === 10) (await cluster.leader()).end();
     }
   }));
-  assert.deepEqual(results.sort(), Array.from({ length: 90 }, (_, at) => 910 + at));
+  assert.deepEqual(results.sort(), Array.from({ length: 90 }, (_, at) => BigInt(910 + at)));
 });
 
 test('a row that is read and written keeps its bytes', async (context) => {
@@ -157,17 +198,17 @@ test('a row that is read and written keeps its bytes', async (context) => {
   const client = connect(context, typed.members);
   const ref = '123e4567-e89b-12d3-a456-426614174000';
   const sample = (level) => [new Uint8Array([255]), null, true, -128, -(2n ** 63n), 2n ** 64n - 1n, 0.1, level, '-12.50', 'paid', '2026-02-01',
-    '2026-02-01T10:00:00.000001Z', '-PT1M', [null, 'ü'], [2, 0], [0, 255],
+    '2026-02-01T10:00:00.000001Z', '-PT1M', [null, 'ü'], ['shipped', 'open'], [0, 255],
     { b: '2026-01-02T00:00:00Z', a: '2026-01-01T00:00:00Z' }, [[10, true], [9, false], [10, false]],
     [0, ref], ['1.00', '2026-02-01', [['2.00', '2026-02-02', []]]]];
   const stored = async () => (await (await typed.members[0].fetch('/tables/samples')).json()).rows;
   const all = new Set();
-  for (const level of [0, -0, 1, 1e300, 5e-324, 10n ** 17n, 10n ** 19n, NaN, -Infinity]) {
+  for (const level of [0, -0, 1, 1e300, 2.5e16, 5e-324, 10n ** 17n, 10n ** 19n, NaN, -Infinity]) {
     await patiently(() => client.transact((txn) => txn.put('samples', ref, sample(level))));
     const first = await stored();
     await client.transact(async (txn) => (await txn.rows('samples')).forEach(({ key, value }) => txn.put('samples', key, value)));
     assert.deepEqual(await stored(), first);
     all.add(JSON.stringify(first));
   }
-  assert.equal(all.size, 9);
+  assert.equal(all.size, 10);
 });

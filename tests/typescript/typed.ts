@@ -2,11 +2,10 @@
 import assert from 'node:assert/strict';
 import { bytesOf, Client } from 'flotilla-db';
 import { api, type Functions } from './api.js';
-import { api as storedApi } from './stored.js';
 
 const member = process.argv[2];
 const client = new Client(member, { api });
-const stored = new Client(member, { api: storedApi });
+const untyped = new Client(member);
 const place = { floor: 1, room: 'hall' };
 
 for (const [serial, price] of [[7n, 1e17 * 1e3], [2n ** 64n - 1n, -Infinity], [2n ** 53n, NaN], [0n, 0.1234567890123456]] as const) {
@@ -16,28 +15,27 @@ for (const [serial, price] of [[7n, 1e17 * 1e3], [2n ** 64n - 1n, -Infinity], [2
   };
   await client.call('store', [place, thing]);
   assert.deepEqual(await client.query('thing_at', place), thing);
-  assert.deepEqual(await stored.query('thing_at', [place]), thing);
+  assert.deepEqual(await untyped.query('thing_at', [place]), thing);
 }
 
 const bytes = Uint8Array.of(0, 65, 0xff, 0xc3, 0xbc);
-const bill = await client.query('same', { total: '12.50', state: 99, at: new Date(1000), note: bytes, count: -(2n ** 63n) });
-assert.deepEqual([bill.total, bill.state, bill.at, bill.count], ['12.50', 'stored:99', '1970-01-01T00:00:01Z', -(2n ** 63n)]);
+const bill = await client.query('same', { total: '12.50', state: 'paid', at: new Date(1000), note: bytes, count: -(2n ** 63n) });
+assert.deepEqual([bill.total, bill.state, bill.at, bill.count], ['12.50', 'paid', '1970-01-01T00:00:01Z', -(2n ** 63n)]);
 assert.deepEqual(bytesOf(bill.note ?? ''), bytes);
 assert.deepEqual(await client.query('same', bill), bill);
 assert.deepEqual(await new Promise((onResult, onError) => client.live('same', bill, { onResult, onError })), bill);
-assert.equal((await stored.query('same', { due: '2026-12-31' })).due, 20261231);
+assert.deepEqual(await untyped.query('same', bill), bill);
+await assert.rejects(client.query('same', { state: 'stored:99' }), /must be one of/);
 assert.equal(await client.call('bill', bill) + 1n, 2n);
 assert.equal(await client.call('put', ['t', 'k', bytes]), '');
+assert.equal(!await client.call('put_if_absent', ['t', 'k', 'v']), true);
 assert.equal(await client.query('caller'), '');
-await assert.rejects(client.query('same', { count: 2 ** 53 }), /as a bigint/);
+await assert.rejects(client.query('same', { count: 2 ** 53 }), /may have been rounded/);
 await assert.rejects(client.query('same', { count: 1e20 }), { status: 400 });
 // @ts-expect-error: a number has no unit
-await assert.rejects(client.call('bill', { at: Date.now() }), /Pass a Date/);
+await assert.rejects(client.call('bill', { at: Date.now() }), /would not say its unit/);
 // @ts-expect-error: likewise
-await assert.rejects(stored.query('same', [{ delay: 90_000 }]), /such as "90s"/);
-const ticks = await stored.query('same', { delay: '90s', at: new Date(1000) });
-assert.equal(ticks.delay, 90n);
-assert.deepEqual(await stored.query('same', ticks), ticks);
+await assert.rejects(client.query('same', [{ delay: 90_000 }]), /would not say its unit/);
 
 const outdated = new Client(member, { api: { ...api, commands: { bill: 'text' }, queries: { same: { fields: { gone: 'text' } } } } });
 await assert.rejects(outdated.call('bill', {}), { code: 'already_applied' });

@@ -7,12 +7,7 @@ type Upload = Functions['queries']['same_upload']['args'][0];
 
 const client = new Client(process.argv[2], { api });
 const untyped = new Client(process.argv[2]);
-const echo = async (upload: Upload) => (await client.query('same_upload', [upload, undefined]))[0];
-/** Returns what the member has received, in its own JSON. */
-const stored = async (upload: Upload) => {
-  const blind = new Client(process.argv[2], { api: { ...api, queries: {} } });
-  return (await blind.query('same_upload', [upload, undefined]).finally(() => blind.close()))[0];
-};
+const echo = async (upload: Upload) => (await client.query('same_upload', [upload, null]))[0];
 const empty = { data: null, counts: null };
 
 for (const data of [Uint8Array.of(0, 255, 200), new TextEncoder().encode('\ufeffAP/I é'), new Uint8Array()]) {
@@ -28,12 +23,11 @@ await assert.rejects(echo({ preview: 'AP/I' }), /Uint8Array/);
 // @ts-expect-error: likewise
 await assert.rejects(echo({ counts: { 'AP/I': 1 } }), /Uint8Array/);
 
-for (const [change, order] of [[{}, null], [{ order: null }, [null]], [{ order: 0 }, [0]]] as const) {
-  assert.deepEqual(await stored(change), { ...empty, preview: null, order });
+for (const change of [{}, { order: null }, { order: 0 }, { preview: Uint8Array.of(65) }]) {
   assert.deepEqual(await echo(change), { ...empty, ...change });
+  assert.deepEqual(await untyped.query('same_upload', [change, null]), [{ ...empty, ...change }, null]);
 }
 assert.deepEqual(await echo({ order: undefined }), empty);
-for (const order of [undefined, null, 5]) assert.deepEqual(await client.query('same_upload', [{}, order]), [empty, order]);
-await assert.rejects(untyped.query('same_upload', [{ order: null }, null]), /write \[null\] to clear it/);
+for (const order of [null, [null], [5]] as const) assert.deepEqual(await client.query('same_upload', [{}, order]), [empty, order]);
 client.close();
 untyped.close();

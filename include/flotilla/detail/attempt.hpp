@@ -105,8 +105,8 @@ class Attempt {
   const std::vector<ReadCheck>& checks() const noexcept;
   /// False if the function has failed.
   bool has_writes() const noexcept;
-  /// `label` names the function. All calls with one request id must have the same label.
-  Commit commit(std::string_view label) const;
+  /// All calls with one request id must have the same name and the same arguments, which may be any bytes.
+  Commit commit(std::string_view name, std::string_view arguments) const;
 
  private:
   struct Parts;
@@ -118,8 +118,8 @@ class Attempt {
 /// The error for checks that no Attempt has made.
 Error invalid_basis();
 
-/// Implements DB::transact().
-[[nodiscard]] Result<Bytes> transact(DB& db, std::string_view label,
+/// Implements DB::transact(). An empty `name` stands for a transaction that cannot be repeated.
+[[nodiscard]] Result<Bytes> transact(DB& db, std::string_view name, std::string_view arguments,
                                      const std::function<Result<Bytes>(Attempt&)>& function,
                                      const CallOptions& options);
 

@@ -19,7 +19,7 @@ namespace flotilla::detail {
 
 /// Gives the bytes that the HTTP server makes of the same JSON, so a request id stays valid between the two.
 [[nodiscard]] Result<Bytes> runtime_value_of_json(const TypeTree& type, std::string_view json);
-/// Converts a value to JSON. Unlike json_of_value(), this refuses unknown fields, repeated keys, and numbers that are out of range.
+/// Converts a value to JSON with its stored numbers. Unlike json_of_value(), this refuses unknown fields, repeated keys, and numbers that are out of range.
 [[nodiscard]] Result<std::string> json_of_runtime_value(const TypeTree& type, std::string_view value);
 
 }  // namespace flotilla::detail

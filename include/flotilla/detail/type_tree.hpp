@@ -58,16 +58,12 @@ inline const TypesAround* target_of(const TypeTree& outer, const TypesAround* ar
   return around;
 }
 
-/// `readable` has names, ISO 8601 and other texts where `stored` has numbers (docs/values.md). `route` adds the forms of
-/// model::Blob and model::Nullable. `web` also leaves out the spellings that are meant for operators (Routes::uses_web_json).
-/// `transaction` is `readable`, but keeps each integer a number, because its reader computes with it.
-enum class JsonStyle : std::uint8_t { stored, readable, route, web, transaction };
+/// Returns an encoded value as JSON (docs/values.md); nullopt if it is not of this type.
+std::optional<std::string> json_of_value(const TypeTree& type, std::string_view value);
+/// Does the same for the result of a function or a route, in which the cursor of a page becomes a text that fits into a URL.
+std::optional<std::string> json_of_result(const TypeTree& type, std::string_view value);
 
-/// Returns an encoded value as JSON with the names of its fields; nullopt if it is not of this type.
-std::optional<std::string> json_of_value(const TypeTree& type, std::string_view value,
-                                         JsonStyle style = JsonStyle::stored);
-
-/// JSON has no NaN or infinity, so such a number is shown as these eight bytes. They are invalid UTF-8, and so become {"base64": "..."}.
+/// Where no type says that a string is a number, NaN and the infinities are shown as these eight bytes. They are invalid UTF-8, and so become {"base64": "..."}.
 Bytes bytes_of_non_finite(double value);
 /// The reverse of bytes_of_non_finite(). Returns nullopt for any other bytes.
 std::optional<double> non_finite_of_bytes(std::string_view bytes);

@@ -22,8 +22,8 @@ inline bool takes_one_structure(const model::Function& function) {
 namespace flotilla::model {
 
 /// Encodes the arguments in a JSON array, or in an object with the names of the parameters. An empty body has none. If the only
-/// parameter is a structure, the body may be its object alone. An array that version 1.0 accepts gives the same bytes as it did there,
-/// so a request can be repeated with its id after an upgrade. Error: invalid_argument, whose message says which value is wrong.
+/// parameter is a structure, the body may be its object alone.
+/// Error: invalid_argument, whose message says which value is wrong.
 [[nodiscard]] Result<std::vector<Bytes>> arguments_from_json(const Function& function, std::string_view body);
 
 /// Encodes the arguments of a command line, each of which is JSON. A text needs no quotes, even if it looks like a number. One
@@ -33,7 +33,5 @@ namespace flotilla::model {
 
 /// Converts an encoded result to JSON. Error: version_unsupported, if the result is not of the type that the function declares.
 [[nodiscard]] Result<std::string> result_as_json(const Function& function, const Bytes& result);
-/// Does the same, but shows enumerators by their names, and times in ISO 8601.
-[[nodiscard]] Result<std::string> result_as_readable_json(const Function& function, const Bytes& result);
 
 }  // namespace flotilla::model

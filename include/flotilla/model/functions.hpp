@@ -32,6 +32,14 @@ struct Function {
             types.result_meaning,
             types.parameter_names};
   }
+  static Function of(const CommandInfo& command) {
+    if (command.answers_yes_or_no) return {.name = command.name, .result = "bool"};
+    // An application may have filled in CommandTypes itself, without the names of fields.
+    const bool is_typed = command.types && command.types->parameter_types.size() == command.types->parameters.size();
+    return is_typed ? of(command.name, *command.types) : Function{command.name};
+  }
+  /// Such a standard command takes and returns bytes, but its result is a boolean outside C++.
+  bool answers_yes_or_no() const { return !is_typed && result == "bool"; }
   /// These two return the types with their notes if the member has sent those, and otherwise the plain types.
   const std::vector<std::string>& noted_parameters() const {
     return parameter_meanings.size() == parameters.size() ? parameter_meanings : parameters;

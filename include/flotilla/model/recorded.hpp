@@ -70,13 +70,11 @@ class RecordedTable {
   /// Whether the keys, or the rows, are plain strings.
   bool has_text_keys() const;
   bool has_text_rows() const;
-  /// Returns a copy whose json() shows enumerators by their names, and times in ISO 8601 (docs/values.md).
-  RecordedTable readable(bool is_readable = true) const;
   // For the library:
-  detail::JsonStyle style() const { return style_; }
-  RecordedTable in_style(detail::JsonStyle style) const;
   const detail::TypeTree& key_type() const;
   const detail::TypeTree& row_type() const;
+  /// Returns the text, with notes, of the tuple of the key and the value that json() has shown.
+  std::string type_of(const JsonRow& row) const;
   bool has_index_table(std::string_view table) const;
   struct Reference {
     std::string name;
@@ -104,7 +102,6 @@ class RecordedTable {
   Result<StoredRange> select_key(std::optional<std::string_view> key, std::string_view index, bool is_json) const;
   explicit RecordedTable(std::shared_ptr<const Parts> parts);
   std::shared_ptr<const Parts> parts_;
-  detail::JsonStyle style_ = detail::JsonStyle::stored;
 };
 
 /// These return the tables that DB::migrate() has recorded, in order of their names; with `only`, at most that one.

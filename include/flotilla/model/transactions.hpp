@@ -97,28 +97,50 @@ struct ValueOfResult<Result<T>> {
   using Type = T;
 };
 
-template <class F>
-requires std::is_invocable_v<F&, model::Transaction&>
-struct Transact<F> {
-  using Returned = std::remove_cvref_t<std::invoke_result_t<F&, model::Transaction&>>;
+template <class F, class... Arguments>
+requires std::is_invocable_v<F&, model::Transaction&, const Arguments&...>
+struct Transact<F, Arguments...> {
+  using Returned = std::remove_cvref_t<std::invoke_result_t<F&, model::Transaction&, const Arguments&...>>;
   using R = typename ValueOfResult<Returned>::Type;
+  static_assert(!std::is_same_v<R, std::string_view>,
+                "a transaction returns a copy: use std::string instead of std::string_view");
 
+  static Result<R> call(F& function, Attempt& attempt, const Arguments&... arguments) {
+    model::Transaction txn(attempt);
+    if constexpr (std::is_void_v<Returned>) {
+      return function(txn, arguments...), Result<R>();
+    } else {
+      return Result<R>(function(txn, arguments...));
+    }
+  }
+
+  /// The result stays in this process. If the transaction succeeds, the last run of the function is the one that counts.
   static Result<R> run(DB& db, F& function, const CallOptions& options) {
-    const auto encoded = [&function](Attempt& attempt) -> Result<Bytes> {
-      model::Transaction txn(attempt);
-      if constexpr (std::is_void_v<Returned>) {
-        return function(txn), Bytes();
-      } else {
-        return Result<R>(function(txn)).map([](const auto&... value) { return (Bytes() + ... + encode_value(value)); });
-      }
+    std::optional<Result<R>> last;
+    const auto keep = [&](Attempt& attempt) -> Result<Bytes> {
+      const Result<R>& result = last.emplace(call(function, attempt));
+      if (!result) return fail(result.error());
+      return Bytes();
     };
+    if (const Result<Bytes> done = transact(db, {}, {}, keep, options); !done) return fail(done.error());
+    return std::move(last).value();
+  }
+
+  static Result<R> run_named(DB& db, std::string_view name, F& function, const CallOptions& options,
+                             const Arguments&... arguments) {
+    const auto encoded = [&](Attempt& attempt) -> Result<Bytes> {
+      return call(function, attempt, arguments...).map([](const auto&... value) {
+        return (Bytes() + ... + encode_value(value));
+      });
+    };
+    Bytes compared = (Bytes() + ... + encode_value(arguments));
+    const std::string label = "C++ " + std::string(name);
     if constexpr (std::is_void_v<R>) {
-      return transact(db, "C++", encoded, options).map([](const Bytes&) {});
+      return transact(db, label, compared, encoded, options).map([](const Bytes&) {});
     } else {
       static_assert(!has_view<R>(), "a transaction returns a copy: use std::string instead of std::string_view");
-      // A lambda has no name that would survive a new build, so the type of its result stands for it.
-      static const std::string label = "C++ " + type_text<R>();
-      return CallOf<R>::result(transact(db, label, encoded, options));
+      compared += type_text<R>();  // a repeated call decodes the result of the first one
+      return CallOf<R>::result(transact(db, label, compared, encoded, options));
     }
   }
 };

@@ -45,6 +45,8 @@ struct Reading {
   std::vector<std::string> nulls;
   std::vector<std::string> hex_columns;
   std::vector<std::string> minor_unit_columns;
+  std::vector<std::string> literal_columns;
+  bool has_stored_numbers = false;  ///< for enumerators, dates, times and durations
   std::optional<bool> has_escapes;
   std::string dates;
   std::optional<bool> has_quotes;

@@ -88,16 +88,15 @@ RouteFailure for_client(const Visit& visit, RouteFailure failure) {
   return failure;
 }
 
-/// With the web's JSON, `error` is only the sentence for people, and the fields have no stored form.
-std::string body_of_error(const Visit& visit, const Error& error) {
-  if (!visit.application.settings().uses_web_json) return make_reply(error).body();
+/// `error` is only the sentence for people, because a page may show it as it is.
+std::string body_of_error(const Error& error) {
   const std::optional<detail::ErrorParts> parts = detail::parts_of_error(error);
   std::string_view sentence = error.message();
   std::string typed;
   if (parts) {
     sentence.remove_prefix(std::min(parts->name.size() + 1 + parts->json.size() + 2, sentence.size()));
     if (sentence.empty()) sentence = parts->name;
-    const std::optional<std::string> fields = encoding::named_fields_of(error, detail::JsonStyle::web);
+    const std::optional<std::string> fields = encoding::named_fields_of(error);
     typed = fmt::format(R"(,"name":{},"{}":{})", json(parts->name), fields ? "fields" : "data",
                         fields ? std::string_view(*fields) : parts->json);
   }
@@ -123,7 +122,6 @@ Reply reply_of_handler(Visit& visit) {
       const Result<ReadTxn> allowed = read_as(visit.db, visit.caller, permission_of(*visit.endpoint));
       if (!allowed) web::refuse(allowed.error());
     }
-    const JsonStyleScope style(visit.application);
     visit.token_check.exclude_earlier_commands();
     web::Request request(visit);
     web::Response response = visit.endpoint->handler.run(request);
@@ -240,11 +238,9 @@ RouteFailure::RouteFailure(unsigned its_status, std::string message)
 
 Reply refusal_of_visit(const Visit& visit, const RouteFailure& failure) {
   const Error error = for_client(visit, failure).error;
-  const web::Response usual =
-      web::Response{failure.status, body_of_error(visit, error), "application/json"}.with_header(
-          "Flotilla-Error", std::string(to_string(error.errc())));
+  const web::Response usual = web::Response{failure.status, body_of_error(error), "application/json"}.with_header(
+      "Flotilla-Error", std::string(to_string(error.errc())));
   try {
-    const JsonStyleScope style(visit.application);
     if (const auto& on_error = visit.application.settings().on_error)
       return reply_of_response(visit, on_error(error, usual));
   } catch (...) {

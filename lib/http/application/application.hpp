@@ -31,9 +31,6 @@ class Application {
 
   /// The origins in the result are normalized (see normal_origin()).
   const web::Routes& settings() const { return settings_; }
-  detail::JsonStyle json_style() const {
-    return settings_.uses_web_json ? detail::JsonStyle::web : detail::JsonStyle::route;
-  }
   /// Whether the request's path begins with the same segment as one of the routes.
   bool owns(std::string_view target) const;
   /// Returns the most specific route that matches, or nullptr if none does.

@@ -8,23 +8,6 @@
 #include "encoding/web_text.hpp"
 #include "http/application/visit.hpp"
 
-namespace flotilla::http {
-namespace {
-
-/// web::json() has no request from which it could learn the style.
-thread_local detail::JsonStyle response_style = detail::JsonStyle::route;
-
-}  // namespace
-
-JsonStyleScope::JsonStyleScope(const Application& application)
-    : outer_(std::exchange(response_style, application.json_style())) {}
-
-JsonStyleScope::~JsonStyleScope() {
-  response_style = outer_;
-}
-
-}  // namespace flotilla::http
-
 namespace flotilla::web {
 namespace {
 
@@ -33,15 +16,19 @@ Bytes accepted(Result<Bytes> value) {
   return std::move(*value);
 }
 
-Bytes encoded_text(const detail::TypeTree& type, std::string_view name, std::string_view text,
-                   detail::JsonStyle style) {
+Bytes encoded_text(const detail::TypeTree& type, std::string_view name, std::string_view text) {
   const std::string subject = fmt::format("the parameter `{}`", name);
   if (!http::is_utf8(text)) refuse(400, subject + " must be UTF-8");
   const encoding::Scalar scalar(type);
   if (scalar.kind() == encoding::Scalar::Kind::none)
-    return accepted(encoding::encode_word(type, text, {.subject = subject, .needs_names = true, .style = style}));
+    return accepted(encoding::encode_word(type, text, {.subject = subject, .sender = encoding::Sender::visitor}));
+  if (scalar.type().is_blob) {
+    const std::optional<Bytes> bytes = encoding::decode_any_base64(text);
+    if (!bytes) refuse(400, subject + " must be in base64");
+    return encode_value(*bytes);
+  }
   ValueWriter out;
-  if (const Result<void> read = encoding::read_for_route(scalar, text, style, out); !read) {
+  if (const Result<void> read = encoding::encode_text(scalar, text, encoding::Sender::visitor, out); !read) {
     const char* const hint =
         text.find(' ') != std::string_view::npos ? ". In a URL, `+` is a space: write it as %2B" : "";
     refuse(400, subject + ' ' + read.error().message() + hint);
@@ -66,7 +53,7 @@ std::vector<std::string> web_values_of(const http::Target& target, std::string_v
 Bytes encoded_list(const detail::TypeTree& element, std::string_view name, const std::vector<std::string>& values) {
   ValueWriter out;
   out.list(values.size());
-  for (const std::string& value : values) out.encoded(encoded_text(element, name, value, detail::JsonStyle::web));
+  for (const std::string& value : values) out.encoded(encoded_text(element, name, value));
   return out.take();
 }
 
@@ -75,22 +62,20 @@ Bytes encoded_list(const detail::TypeTree& element, std::string_view name, const
 Bytes Request::encoded_part(const detail::TypeTree& type, std::string_view name) const {
   const std::optional<std::size_t> position = visit().endpoint->pattern.position_of(name);
   if (!position) throw std::invalid_argument(fmt::format("its path has no {{{}}}", name));
-  return encoded_text(type, name, visit().parts[*position], visit().application.json_style());
+  return encoded_text(type, name, visit().parts[*position]);
 }
 
 Bytes Request::encoded_parameter(const detail::TypeTree& type, std::string_view name) const {
   const http::Target& target = visit().exchange->target;
-  const detail::JsonStyle style = visit().application.json_style();
-  const bool is_web = style == detail::JsonStyle::web;
   const bool is_optional = type.kind == "optional";
   const detail::TypeTree& inner = is_optional ? type.parts[0] : type;
-  if (is_web && (inner.kind == "list" || inner.kind == "set")) {
+  if (inner.kind == "list" || inner.kind == "set") {
     const std::vector<std::string> values = web_values_of(target, name, inner.parts[0]);
     if (!values.empty() || !is_optional) return encoded_list(inner.parts[0], name, values);
   } else if (target.repeated.contains(name)) {
     refuse(400, fmt::format("the parameter `{}` is given more than once", name));
-  } else if (const auto text = target.value(name); text && (!is_web || !web_values_of(target, name, type).empty())) {
-    return encoded_text(type, name, *text, style);
+  } else if (const auto text = target.value(name); text && !web_values_of(target, name, type).empty()) {
+    return encoded_text(type, name, *text);
   }
   if (!is_optional) refuse(400, fmt::format("the parameter `{}` is missing", name));
   return encode_value(std::optional<bool>());
@@ -101,7 +86,7 @@ Bytes Request::encoded_body(const detail::TypeTree& type, std::optional<std::str
   if (!parsed) refuse(400, "the body must be JSON: " + parsed.error().message());
   const auto encode = [&](const detail::TypeTree& whole) {
     const http::Application& application = visit().application;
-    const encoding::ValueSource source{.subject = "body", .needs_names = true, .style = application.json_style()};
+    const encoding::ValueSource source{.subject = "body", .sender = encoding::Sender::visitor};
     return accepted(application.settings().ignores_unknown_fields
                         ? encoding::encode_known_fields(whole, *parsed, source)
                         : encoding::encode_json(whole, *parsed, source));
@@ -119,7 +104,7 @@ Bytes Request::encoded_body(const detail::TypeTree& type, std::optional<std::str
 
 std::string flotilla::detail::route_json(const TypeTree& type, const Bytes& value,
                                          std::optional<std::string_view> field) {
-  std::optional<std::string> text = json_of_value(type, value, http::response_style);
+  std::optional<std::string> text = json_of_result(type, value);
   if (!text) throw std::invalid_argument("its response is nested too deeply for JSON");
   return field ? fmt::format("{{{}:{}}}", http::json(*field), *text) : std::move(*text);
 }

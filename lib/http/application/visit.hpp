@@ -59,18 +59,6 @@ struct Visit {
   bool is_visitor() const { return token.empty(); }
 };
 
-/// Gives web::json() the style of these routes on this thread, until the object is destroyed.
-class JsonStyleScope {
- public:
-  explicit JsonStyleScope(const Application& application);
-  JsonStyleScope(const JsonStyleScope&) = delete;
-  JsonStyleScope& operator=(const JsonStyleScope&) = delete;
-  ~JsonStyleScope();
-
- private:
-  detail::JsonStyle outer_;
-};
-
 /// Finds the route and the caller from the header. Returns the refusal, if there is one.
 asio::awaitable<std::optional<Reply>> admit_visit(Visit& visit, std::string_view target, Authenticator& authenticator);
 Reply refusal_of_visit(const Visit& visit, const RouteFailure& failure);

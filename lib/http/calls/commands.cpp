@@ -6,9 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "encoding/function_json.hpp"
-#include "flotilla/call_json.hpp"
 #include "flotilla/model/function_json.hpp"
+#include "http/calls/queries.hpp"
 #include "http/exchange/exchange.hpp"
 #include "http/openapi/descriptions.hpp"
 
@@ -16,8 +15,7 @@ namespace flotilla::http {
 
 model::Function command_named(const DB& db, const std::string& name) {
   const auto found = std::ranges::lower_bound(db.commands(), name, {}, &CommandInfo::name);
-  if (found == db.commands().end() || found->name != name || !found->types) return {name};
-  return model::Function::of(name, *found->types);
+  return found == db.commands().end() || found->name != name ? model::Function{name} : model::Function::of(*found);
 }
 
 Result<std::vector<Bytes>> command_arguments(const Exchange& exchange, const model::Caller& caller,
@@ -29,12 +27,8 @@ Result<std::vector<Bytes>> command_arguments(const Exchange& exchange, const mod
   return fail(allowed ? arguments.error() : allowed.error());
 }
 
-Result<std::string> command_result_as_json(const model::Function& function, const Bytes& result, ResultForm form) {
-  Result<std::string> shown =
-      form == ResultForm::readable ? model::result_as_readable_json(function, result)
-      : form == ResultForm::typed
-          ? model::result_as_json(function, result)
-          : json_result(encoding::result_with_own_texts(function.result_meaning, result), function.is_typed);
+Result<std::string> command_result_as_json(const model::Function& function, const Bytes& result) {
+  Result<std::string> shown = model::result_as_json(function, result);
   if (shown) return shown;
   return fail(
       Error(Errc::already_applied, "the command has taken effect, but " + shown.error().message(), shown.error()));
@@ -43,12 +37,10 @@ Result<std::string> command_result_as_json(const model::Function& function, cons
 namespace {
 
 Reply command_reply(const Exchange& exchange, const model::Function& function, const Bytes& result) {
-  const ResultForm form = exchange.target.flag("readable") ? ResultForm::readable
-                          : exchange.target.flag("typed")  ? ResultForm::typed
-                                                           : ResultForm::plain;
-  const Result<std::string> shown = command_result_as_json(function, result, form);
+  const Result<std::string> shown = command_result_as_json(function, result);
   if (!shown) return make_reply(shown.error());
-  Reply reply = make_reply(beast::status::ok, "application/json", fmt::format("{{\"result\":{}}}\n", *shown));
+  const std::string type = type_field(function, exchange.target.flag("with_type"));
+  Reply reply = make_reply(beast::status::ok, "application/json", fmt::format("{{\"result\":{}{}}}\n", *shown, type));
   exchange.set_index(reply);
   return reply;
 }
@@ -58,7 +50,7 @@ Reply command_reply(const Exchange& exchange, const model::Function& function, c
 asio::awaitable<void> answer_commands(Exchange& exchange) {
   const std::string& name = exchange.target.second;
   if (name.empty()) co_return co_await answer_openapi(exchange);
-  if (const auto wrong = exchange.check_parameters("typed, readable")) co_return co_await exchange.send(*wrong);
+  if (const auto wrong = exchange.check_parameters("with_type")) co_return co_await exchange.send(*wrong);
   const model::Function function = command_named(exchange.db, name);
   auto arguments = command_arguments(exchange, exchange.caller, function, exchange.request.body());
   if (!arguments) co_return co_await exchange.send(arguments.error());

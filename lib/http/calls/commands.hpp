@@ -1,7 +1,6 @@
 // The code that /commands/NAME and /live share.
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -9,8 +8,6 @@
 #include "http/exchange/exchange.hpp"
 
 namespace flotilla::http {
-
-enum class ResultForm : std::uint8_t { plain, typed, readable };
 
 /// An unknown command has no types.
 model::Function command_named(const DB& db, const std::string& name);
@@ -20,6 +17,6 @@ Result<std::vector<Bytes>> command_arguments(const Exchange& exchange, const mod
                                              const model::Function& function, std::string_view body);
 
 /// Fails with already_applied if JSON cannot carry the result.
-Result<std::string> command_result_as_json(const model::Function& function, const Bytes& result, ResultForm form);
+Result<std::string> command_result_as_json(const model::Function& function, const Bytes& result);
 
 }  // namespace flotilla::http

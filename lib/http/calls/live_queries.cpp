@@ -15,9 +15,9 @@ namespace {
 
 /// Runs on a thread for queries.
 void put_event(UnsentResults& unsent, const model::Function& function, const Result<model::Answer<>>& answer,
-               bool is_readable) {
+               bool wants_type) {
   try {
-    const Result<JsonAnswer> shown = answer ? answer_as_json(function, *answer, is_readable) : fail(answer.error());
+    const Result<JsonAnswer> shown = answer ? answer_as_json(function, *answer, wants_type) : fail(answer.error());
     unsent.put({.text = shown ? fmt::format("event: result\nid: {}\ndata: {}\n\n", answer->index.value, shown->text())
                               : failure_event(shown.error()),
                 .is_last = !answer && model::is_denied(answer.error())});
@@ -43,8 +43,8 @@ asio::awaitable<void> watch_query(Exchange& exchange, QueryRequest& wanted) {
   // stays valid, because `live` is destroyed first.
   const Result<model::LiveQuery> live = exchange.db.live_query(
       wanted.function->name, std::move(wanted.args),
-      [to = unsent.get(), function = wanted.function, is_readable = wanted.is_readable](
-          const Result<model::Answer<>>& answer) { put_event(*to, *function, answer, is_readable); },
+      [to = unsent.get(), function = wanted.function, wants_type = wanted.wants_type](
+          const Result<model::Answer<>>& answer) { put_event(*to, *function, answer, wants_type); },
       wanted.options);
   if (!live) co_return co_await refuse_events(exchange, live.error());
   asio::awaitable<void> beginning = begin_events(exchange, [unsent] { unsent->end(); });

@@ -14,8 +14,8 @@ namespace flotilla::http {
 namespace {
 
 Result<QueryRequest> parse_query_request(const Exchange& exchange, const model::Function& function) {
-  auto options =
-      read_options(exchange, exchange.reads() ? "args, consistency, watch, readable" : "consistency, watch, readable");
+  auto options = read_options(
+      exchange, exchange.reads() ? "args, consistency, watch, with_type" : "consistency, watch, with_type");
   if (!options) return fail(options.error());
   if (exchange.reads() && !exchange.request.body().empty())
     return fail(Errc::invalid_argument, "GET takes the arguments in the parameter `args`. To send a body, use POST");
@@ -23,7 +23,7 @@ Result<QueryRequest> parse_query_request(const Exchange& exchange, const model::
   auto args = model::arguments_from_json(
       function, given != exchange.target.query.end() ? given->second : exchange.request.body());
   if (!args) return fail(args.error());
-  return QueryRequest{&function, std::move(*args), std::move(*options), exchange.target.flag("readable")};
+  return QueryRequest{&function, std::move(*args), std::move(*options), exchange.target.flag("with_type")};
 }
 
 asio::awaitable<Result<model::Answer<>>> run_query(DB& db, QueryRequest& wanted, const PresenceWatch& presence) {
@@ -38,12 +38,12 @@ asio::awaitable<Result<model::Answer<>>> run_query(DB& db, QueryRequest& wanted,
 }  // namespace
 
 asio::awaitable<Result<JsonAnswer>> async_answer_as_json(DB& db, const model::Function& function,
-                                                         model::Answer<> answer, bool is_readable) {
-  if (answer.value.size() <= piece_bytes) co_return answer_as_json(function, answer, is_readable);
+                                                         model::Answer<> answer, bool wants_type) {
+  if (answer.value.size() <= piece_bytes) co_return answer_as_json(function, answer, wants_type);
   // Converting megabytes here would delay the other clients of this thread.
   const auto text = std::make_shared<Result<JsonAnswer>>();
-  const std::function<void()> convert = [text, function, is_readable, answer = std::move(answer)] {
-    *text = answer_as_json(function, answer, is_readable);
+  const std::function<void()> convert = [text, function, wants_type, answer = std::move(answer)] {
+    *text = answer_as_json(function, answer, wants_type);
   };
   const Result<void> converted = co_await async_long_read(db, convert);
   if (!converted) co_return fail(converted.error());
@@ -57,16 +57,18 @@ Result<const model::Function*> query_named(const Exchange& exchange, const std::
 }
 
 std::string JsonAnswer::text() const {
-  return fmt::format(R"({{"result":{},"index":{}}})", result, index.value);
+  return fmt::format(R"({{"result":{}{},"index":{}}})", result, type, index.value);
 }
 
-Result<JsonAnswer> answer_as_json(const model::Function& function, const model::Answer<>& answer, bool is_readable) {
+std::string type_field(const model::Function& function, bool is_wanted) {
+  return is_wanted && !function.result.empty() ? R"(,"type":)" + json(function.noted_result()) : "";
+}
+
+Result<JsonAnswer> answer_as_json(const model::Function& function, const model::Answer<>& answer, bool wants_type) {
   Result<std::string> result =
-      function.name == detail::sql_query
-          ? sql_result_as_json(answer)
-          : (is_readable ? model::result_as_readable_json : model::result_as_json)(function, answer.value);
+      function.name == detail::sql_query ? sql_result_as_json(answer) : model::result_as_json(function, answer.value);
   if (!result) return fail(result.error());
-  return JsonAnswer{std::move(*result), answer.index};
+  return JsonAnswer{std::move(*result), answer.index, type_field(function, wants_type)};
 }
 
 asio::awaitable<void> answer_query(Exchange& exchange) {
@@ -90,7 +92,7 @@ asio::awaitable<void> answer_query_request(Exchange& exchange, Result<QueryReque
   if (!answered) co_return co_await exchange.send(answered.error());
   const Index index = answered->index;
   asio::awaitable<Result<JsonAnswer>> converting =
-      async_answer_as_json(exchange.db, *wanted->function, std::move(*answered), wanted->is_readable);
+      async_answer_as_json(exchange.db, *wanted->function, std::move(*answered), wanted->wants_type);
   const Result<JsonAnswer> shown = co_await std::move(converting);
   if (!shown) co_return co_await exchange.send(shown.error());
   Reply reply = make_reply(beast::status::ok, "application/json", shown->text() + '\n');

@@ -12,7 +12,7 @@ struct QueryRequest {
   const model::Function* function = nullptr;  ///< outlives the answer
   std::vector<Bytes> args;
   model::QueryOptions options;
-  bool is_readable = false;
+  bool wants_type = false;
 };
 
 /// Fails with unknown_command if this member has no such query.
@@ -22,18 +22,22 @@ Result<const model::Function*> query_named(const Exchange& exchange, const std::
 struct JsonAnswer {
   std::string result;
   Index index;
+  std::string type = {};  ///< see type_field()
 
   /// Returns {"result":...,"index":...}.
   std::string text() const;
 };
 
+/// Returns a comma and the field `type`, by which a client converts the result. It is empty unless that is wanted and known.
+std::string type_field(const model::Function& function, bool is_wanted);
+
 /// Fails if JSON cannot carry the result.
 Result<JsonAnswer> answer_as_json(const model::Function& function, const model::Answer<>& answer,
-                                  bool is_readable = false);
+                                  bool wants_type = false);
 
 /// Works like answer_as_json(), but converts a large answer on another thread.
 asio::awaitable<Result<JsonAnswer>> async_answer_as_json(DB& db, const model::Function& function,
-                                                         model::Answer<> answer, bool is_readable);
+                                                         model::Answer<> answer, bool wants_type);
 
 Result<std::string> sql_result_as_json(const model::Answer<>& answer);
 

@@ -62,8 +62,7 @@ beast::status status_of(const Error& error) {
 static std::string error_fields(const Error& error) {
   const auto parts = detail::parts_of_error(error);
   std::string typed = parts ? fmt::format(R"(,"name":{},"data":{})", json(parts->name), parts->json) : "";
-  if (const auto fields = encoding::named_fields_of(error, detail::JsonStyle::readable))
-    typed += R"(,"fields":)" + *fields;
+  if (const auto fields = encoding::named_fields_of(error)) typed += R"(,"fields":)" + *fields;
   return fmt::format(R"("error":{}{})", json(encoding::without_cut_character(error.message())), typed);
 }
 
@@ -154,7 +153,7 @@ std::optional<Error> Exchange::check_parameters(std::string_view known) const {
   if (auto wrong = reads() ? std::nullopt : check_write_headers(*this)) return wrong;
   for (const auto& [name, value] : target.query) {
     constexpr std::string_view truths[] = {"", "true", "false", "1", "0"};
-    if ((name == "reverse" || name == "watch" || name == "typed" || name == "readable") &&
+    if ((name == "reverse" || name == "watch" || name == "typed" || name == "with_type") &&
         std::ranges::find(truths, value) == std::end(truths))
       return Error(Errc::invalid_argument,
                    fmt::format("the parameter `{}` must be `true` or `false`, in lowercase", name));

@@ -63,15 +63,13 @@ Reply schema_reply(const Exchange& exchange, const ReadTxn& txn) {
                   json_array_of(api->functions.queries, function_description)));
 }
 
-Reply openapi_reply(const Exchange& exchange, const Result<AllowedApi>& api) {
+Reply openapi_reply(const Result<AllowedApi>& api) {
   if (!api) return make_reply(api.error());
-  return make_reply(beast::status::ok, "application/json",
-                    exchange.target.flag("typed") ? typed_openapi(*api, exchange.target.flag("readable"))
-                                                  : plain_openapi(*api, exchange.db.commands()));
+  return make_reply(beast::status::ok, "application/json", openapi_document(*api));
 }
 
 Reply openapi_reply_in(const Exchange& exchange, const ReadTxn& txn) {
-  return openapi_reply(exchange, allowed_api_in(exchange, txn));
+  return openapi_reply(allowed_api_in(exchange, txn));
 }
 
 }  // namespace
@@ -81,16 +79,17 @@ asio::awaitable<void> answer_schema(Exchange& exchange) {
 }
 
 asio::awaitable<void> answer_openapi(Exchange& exchange) {
-  if (exchange.target.flag("typed"))
-    co_return co_await read_and_send(exchange, openapi_reply_in, "consistency, typed, readable");
+  // A generator must see the tables of a migration that has just ended, so this waits for the leader if there is one.
+  if (exchange.target.has("consistency") || exchange.db.status().leader)
+    co_return co_await read_and_send(exchange, openapi_reply_in);
   Reply reply;
-  if (const auto wrong = exchange.check_parameters("typed")) {
+  Result<ReadTxn> txn = exchange.read();
+  if (const auto wrong = exchange.check_parameters("consistency")) {
     reply = make_reply(*wrong);
-  } else if (exchange.is_named()) {
-    Result<ReadTxn> txn = exchange.read();
+  } else if (txn || exchange.is_named()) {
     reply = read_reply(exchange, txn, openapi_reply_in);
-  } else {  // this works without a leader, and even if the database has failed
-    reply = openapi_reply(exchange, allowed_functions(exchange));
+  } else {  // this works even if the database has failed
+    reply = openapi_reply(allowed_functions(exchange));
   }
   co_await exchange.send(std::move(reply));
 }

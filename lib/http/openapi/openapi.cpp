@@ -63,10 +63,7 @@ void leave_out_refused(Json& parts, const AllowedApi& api) {
 
 class OpenApi {
  public:
-  explicit OpenApi(const AllowedApi& api, bool is_readable = false)
-      : output_(is_readable ? ValueUse::readable : ValueUse::stored),
-        document_(Json::parse(openapi_text)),
-        paths_(document_["paths"]) {
+  explicit OpenApi(const AllowedApi& api) : document_(Json::parse(openapi_text)), paths_(document_["paths"]) {
     leave_out_refused(paths_, api);
     for (Json& path : paths_) {
       leave_out_refused(path, api);
@@ -81,22 +78,12 @@ class OpenApi {
 
   std::string text() const { return document_.dump(2, ' ', false, Json::error_handler_t::replace) + "\n"; }
 
-  void add_plain_command(const CommandInfo& command) {
-    Json& post = add_command(command.name);
-    if (!command.types) return;
-    Json parameters = Json::array();
-    for (const std::string& schema : command.types->parameters) parameters.push_back(Json::parse(schema));
-    post["requestBody"]["required"] = !parameters.empty();
-    body_schema(post) = tuple_schema(std::move(parameters));
-    answer_schema_of(post)["properties"]["result"] = Json::parse(command.types->result);
-  }
-
-  void add_typed_command(const model::Function& command) {
-    Json& post = add_command(command.name);
-    if (!command.is_typed) return;
-    post["parameters"].push_back(reference_to("parameters", "always_typed"));
-    require_style(post);
-    add_types(post, command, "command_");
+  void add_command(const model::Function& command) {
+    Json& post = copy_operation("/commands/{name}", "/commands/" + percent_encode(command.name), "post",
+                                "command_" + command.name, fmt::format("Runs the command {}.", command.name));
+    post["parameters"] = parameter_references({"idempotency_key"});
+    if (command.answers_yes_or_no()) answer_schema_of(post)["properties"]["result"] = {{"type", "boolean"}};
+    if (command.is_typed) add_types(post, command, "command_");
   }
 
   void add_table(const model::RecordedTable& table) {
@@ -124,7 +111,6 @@ class OpenApi {
     }
     if (index["schema"].contains("enum")) list["parameters"].push_back(std::move(index));
     answer_schema_of(list)["properties"]["rows"]["items"] = row;
-    require_style(list);
     leave_out_streams(list, "A page of rows.");
 
     Json& get = copy_operation("/tables/{table}/{key}", path + "/{key}", "get", "get_row_" + table.name(),
@@ -133,18 +119,10 @@ class OpenApi {
     get["responses"].erase("304");
     get["responses"]["200"]["content"].erase("application/octet-stream");
     answer_schema_of(get) = row;
-    require_style(get);
   }
 
  private:
-  Json schema_of_type(const std::string& type, const std::string& owner) {
-    return type_schema(document_, type, owner, output_);
-  }
-  void require_style(Json& operation) const {
-    if (output_ != ValueUse::readable) return;
-    std::erase(operation["parameters"].get_ref<Json::array_t&>(), reference_to("parameters", "readable"));
-    operation["parameters"].push_back(reference_to("parameters", "always_readable"));
-  }
+  Json schema_of_type(const std::string& type, const std::string& owner) { return type_schema(document_, type, owner); }
 
   Json& copy_operation(const char* general, const std::string& path, const char* method, std::string id,
                        std::string summary) {
@@ -152,13 +130,6 @@ class OpenApi {
     operation["operationId"] = std::move(id);
     operation["summary"] = std::move(summary);
     return operation;
-  }
-
-  Json& add_command(const std::string& name) {
-    Json& post = copy_operation("/commands/{name}", "/commands/" + percent_encode(name), "post", "command_" + name,
-                                fmt::format("Runs the command {}.", name));
-    post["parameters"] = parameter_references({"idempotency_key"});
-    return post;
   }
 
   static Json named_arguments_schema(const model::Function& function, const Json& parameters) {
@@ -174,7 +145,7 @@ class OpenApi {
     const std::string owner = prefix + function.name;
     Json parameters = Json::array();
     for (const std::string& type : function.noted_parameters())
-      parameters.push_back(type_schema(document_, type, owner, ValueUse::argument));
+      parameters.push_back(type_schema(document_, type, owner));
     post["requestBody"]["required"] = !parameters.empty();
     body_schema(post) = detail::takes_one_structure(function)
                             ? any_of_schemas({parameters[0], tuple_schema(parameters)})
@@ -195,8 +166,6 @@ class OpenApi {
     if (query.is_typed) add_types(post, query, "query_");
     get["responses"] = post["responses"];
     post["parameters"] = parameter_references({"consistency"});
-    require_style(get);
-    require_style(post);
     leave_out_streams(post, "The result.");
     if (query.parameters.empty()) return;
     Json args = document_["components"]["parameters"]["args"];
@@ -205,25 +174,15 @@ class OpenApi {
     std::replace(get["parameters"].begin(), get["parameters"].end(), reference_to("parameters", "args"), args);
   }
 
-  const ValueUse output_;
   Json document_;
   Json& paths_;
 };
 
 }  // namespace
 
-std::string plain_openapi(const AllowedApi& api, const std::vector<CommandInfo>& all) {
+std::string openapi_document(const AllowedApi& api) {
   OpenApi document(api);
-  for (const CommandInfo& command : all) {
-    if (std::ranges::binary_search(api.functions.commands, command.name, {}, &model::Function::name))
-      document.add_plain_command(command);
-  }
-  return document.text();
-}
-
-std::string typed_openapi(const AllowedApi& api, bool is_readable) {
-  OpenApi document(api, is_readable);
-  for (const model::Function& command : api.functions.commands) document.add_typed_command(command);
+  for (const model::Function& command : api.functions.commands) document.add_command(command);
   for (const model::RecordedTable& table : api.tables) document.add_table(table);
   return document.text();
 }

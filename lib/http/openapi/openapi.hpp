@@ -19,9 +19,6 @@ struct AllowedApi {
   bool may_run_sql = true;
 };
 
-/// Returns the document for requests without the parameter `typed`. It describes the commands as `all` does, and it has
-/// no tables.
-std::string plain_openapi(const AllowedApi& api, const std::vector<CommandInfo>& all);
-std::string typed_openapi(const AllowedApi& api, bool is_readable);
+std::string openapi_document(const AllowedApi& api);
 
 }  // namespace flotilla::http

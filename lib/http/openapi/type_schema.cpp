@@ -36,46 +36,32 @@ Json string_schema(const encoding::Scalar& scalar) {
   }
 }
 
-/// Describes what a stored number means, such as a date. Returns an empty text for an ordinary number.
-std::string meaning_of_number(const detail::TypeTree& type) {
-  if (type.kind == "date") return "A date, such as 20261231.";
-  if (type.is_wrapped_number())
-    return fmt::format("Units of {} s{}.", type.number, type.kind == "time" ? " since 1970" : "");
-  std::string names;
-  for (const auto& [number, name] : type.names)
-    names += fmt::format("{}{}: {}", names.empty() ? "" : ", ", number, name);
-  return names;
-}
-
-/// Names the types whose JSON looks like that of a string or a tuple, so that a client can give them forms of their own.
+/// The JSON of a blob looks like that of a structure, but a client should give it a form of its own.
 Json with_cpp_type(Json schema, const detail::TypeTree& type) {
-  if (type.is_blob || type.is_nullable) schema["x-flotilla-type"] = type.is_blob ? "blob" : "nullable";
+  if (type.is_blob) schema["x-flotilla-type"] = "blob";
   return schema;
 }
 
 class SchemaWriter {
  public:
-  SchemaWriter(Json& document, const std::string& owner, ValueUse use)
-      : document_(document), owner_(owner), use_(use) {}
+  SchemaWriter(Json& document, const std::string& owner) : document_(document), owner_(owner) {}
 
   Json describe(const detail::TypeTree& type, const detail::TypesAround* around) {
     const encoding::Scalar scalar(type);
     Json text = scalar.is_optional() ? Json() : string_schema(scalar);
-    if (text.is_null()) return with_cpp_type(describe_stored(type, around), type);
+    if (text.is_null()) return with_cpp_type(describe_by_kind(type, around), type);
     const bool is_number =
         scalar.kind() == encoding::Scalar::Kind::integer || scalar.kind() == encoding::Scalar::Kind::floating;
-    if (type.scale || type.is_uuid || (use_ == ValueUse::readable && !is_number)) return text;
-    Json stored = describe_stored(type.is_wrapped_number() ? type.parts[0] : type, around);
-    if (const std::string meaning = meaning_of_number(type); !meaning.empty()) stored["description"] = meaning;
-    return use_ == ValueUse::stored ? stored : any_of_schemas({stored, text});
+    return is_number ? any_of_schemas({describe_by_kind(type, around), text}) : text;
   }
 
  private:
-  Json describe_stored(const detail::TypeTree& type, const detail::TypesAround* around) {
+  Json describe_by_kind(const detail::TypeTree& type, const detail::TypesAround* around) {
     const std::string_view kind = type.kind;
     if (type.is_integer()) return {{"type", "integer"}, {"minimum", type.least()}, {"maximum", type.largest()}};
     if (kind == "bool") return {{"type", "boolean"}};
-    if (kind == "f") return reference_to("schemas", "Fraction");
+    if (kind == "f") return {{"type", "number"}};
+    if (type.is_blob) return reference_to("schemas", "Blob");
     if (kind == "text" || kind == "bytes") return reference_to("schemas", "Text");
     if (kind == "outer") return refer_back(detail::target_of(type, around));
     if (type.has_fields()) return describe_fields({type, around});
@@ -93,9 +79,18 @@ class SchemaWriter {
     return list;
   }
 
+  /// As a field of an object, a model::Nullable is its value or null.
+  Json describe_field(const detail::TypeTree& field, const detail::TypesAround& object) {
+    const detail::TypesAround here{encoding::Scalar(field).type(), &object};
+    if (object.type.kind == "tuple" || !here.type.is_nullable) return describe(field, &object);
+    Json schema = describe(here.type.parts[0], &here);
+    schema["x-flotilla-type"] = "nullable";
+    return schema;
+  }
+
   static Json describe_map(const detail::TypeTree& key, const Json& pair) {
     Json pairs = array_schema(tuple_schema(pair));
-    if (!key.is_integer() && key.kind != "text") return pairs;
+    if (!key.is_integer() && (key.kind != "text" || key.is_blob)) return pairs;
     return any_of_schemas({Json{{"type", "object"}, {"additionalProperties", pair[1]}}, pairs});
   }
 
@@ -110,7 +105,7 @@ class SchemaWriter {
 
   Json describe_fields(const detail::TypesAround& here) {
     Json values = Json::array();
-    for (const detail::TypeTree& part : here.type.parts) values.push_back(describe(part, &here));
+    for (const detail::TypeTree& part : here.type.parts) values.push_back(describe_field(part, here));
     if (here.type.kind == "tuple") return tuple_schema(std::move(values));
     Json object{{"type", "object"}, {"properties", Json::object()}, {"additionalProperties", false}};
     for (std::size_t at = 0; at < values.size(); ++at) {
@@ -126,7 +121,6 @@ class SchemaWriter {
 
   Json& document_;
   const std::string& owner_;
-  const ValueUse use_;
   std::map<const detail::TypeTree*, Json> references_;  ///< to the structures that contain themselves
 };
 
@@ -158,9 +152,9 @@ Json add_component(Json& document, std::string name, Json schema) {
   return reference_to("schemas", free);
 }
 
-Json type_schema(Json& document, std::string_view type, const std::string& owner, ValueUse use) {
+Json type_schema(Json& document, std::string_view type, const std::string& owner) {
   const auto parsed = detail::TypeTree::parse(type);
-  return parsed ? SchemaWriter(document, owner, use).describe(*parsed, nullptr) : Json::object();
+  return parsed ? SchemaWriter(document, owner).describe(*parsed, nullptr) : Json::object();
 }
 
 }  // namespace flotilla::http

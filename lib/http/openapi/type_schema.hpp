@@ -9,9 +9,6 @@
 
 namespace flotilla::http {
 
-/// Which JSON form a schema describes. Output is either `stored` or `readable`, and an argument may have either form.
-enum class ValueUse : std::uint8_t { stored, readable, argument };
-
 using encoding::Json;
 
 /// `kind` is a part of the components, such as "schemas".
@@ -24,6 +21,6 @@ Json tuple_schema(Json schemas);
 Json add_component(Json& document, std::string name, Json schema);
 
 /// Describes a type, which is given as its text. A structure that contains itself becomes a component, named after `owner`.
-Json type_schema(Json& document, std::string_view type, const std::string& owner, ValueUse use = ValueUse::stored);
+Json type_schema(Json& document, std::string_view type, const std::string& owner);
 
 }  // namespace flotilla::http

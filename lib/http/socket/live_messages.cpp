@@ -8,7 +8,9 @@ namespace flotilla::http {
 
 UnsentResults::Message LiveMessages::answer(std::uint64_t id, const Result<JsonAnswer>& answer, bool is_last) const {
   if (!answer) return failure(id, answer.error(), is_last || model::is_denied(answer.error()));
-  return {id, fmt::format(R"({{"id":{},"result":{},"index":{}}})", id, answer->result, answer->index.value), is_last};
+  return {id,
+          fmt::format(R"({{"id":{},"result":{}{},"index":{}}})", id, answer->result, answer->type, answer->index.value),
+          is_last};
 }
 
 UnsentResults::Message LiveMessages::failure(std::uint64_t id, const Error& why, bool is_last) const {

@@ -51,7 +51,7 @@ class UnreadFields {
 };
 
 Result<void> read_command_fields(UnreadFields& fields, LiveRequest& request) {
-  request.is_readable = fields.take_flag("readable");
+  request.wants_type = fields.take_flag("with_type");
   const auto request_id = fields.take("request_id", &JsonView::is_string);
   if (!request_id) return {};
   request.request_id = request_id->string();
@@ -108,7 +108,7 @@ Result<LiveRequest> parse_live_request(std::string_view message) {
       request.kind = LiveRequest::Kind::query;
       request.name = name->string();
       request.body = args;
-      request.is_readable = fields.take_flag("readable");
+      request.wants_type = fields.take_flag("with_type");
     } else if (const auto statement = fields.take("sql", &JsonView::is_string)) {
       request.kind = LiveRequest::Kind::sql;
       request.body = fmt::format(R"({{"sql":{},"args":{}}})", statement->raw(), args);

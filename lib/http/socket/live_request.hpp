@@ -20,7 +20,7 @@ struct LiveRequest {
   std::string name;  ///< the name of the command or query
   std::string body;  ///< as for POST /commands/NAME, POST /queries/NAME or POST /sql
   Index at_least;
-  bool is_readable = false;
+  bool wants_type = false;
   std::string request_id;                   ///< of a command
   std::optional<model::QueryOptions> once;  ///< is set for a query or statement that is not live
 };

@@ -52,7 +52,7 @@ asio::awaitable<void> answer_single_query(DB& db, std::unique_ptr<SingleQuery> q
     Result<JsonAnswer> shown;
     if (answer) {
       asio::awaitable<Result<JsonAnswer>> converting =
-          async_answer_as_json(db, query->function, std::move(*answer), query->request.is_readable);
+          async_answer_as_json(db, query->function, std::move(*answer), query->request.wants_type);
       shown = co_await std::move(converting);
     } else {
       shown = fail(answer.error());
@@ -252,11 +252,11 @@ class LiveSession {
     Result<model::LiveQuery> live = exchange_.db.live_query(
         wanted->function->name, std::move(wanted->args),
         [to = unsent_.get(), id = request.id, at_least = request.at_least, function = wanted->function,
-         is_readable = request.is_readable, messages = messages_](const Result<model::Answer<>>& answer) {
+         wants_type = request.wants_type, messages = messages_](const Result<model::Answer<>>& answer) {
           try {
             if (answer && answer->index < at_least) return to->put(messages.failure(id, not_reached(at_least), true));
             to->put(
-                messages.answer(id, answer ? answer_as_json(*function, *answer, is_readable) : fail(answer.error())));
+                messages.answer(id, answer ? answer_as_json(*function, *answer, wants_type) : fail(answer.error())));
           } catch (const std::bad_alloc&) {
             to->end();
           }
@@ -272,7 +272,7 @@ class LiveSession {
       return fail(Errc::overloaded, "too many queries that this socket has stopped are still waiting");
     wanted.options = *request.once;
     wanted.options.caller = caller_;
-    wanted.is_readable = request.is_readable;
+    wanted.wants_type = request.wants_type;
     const std::shared_ptr<void> single = std::make_shared<char>();
     keep(request, model::LiveQuery(), single);
     const model::Function* const function = std::exchange(wanted.function, nullptr);

@@ -22,7 +22,7 @@ bool is_worth_repeating(const Error& error) {
 
 void SocketCalls::begin(const LiveRequest& request, const model::Caller& caller) {
   running_ =
-      std::make_shared<Running>(Running{request.id, command_named(exchange_.db, request.name), request.is_readable});
+      std::make_shared<Running>(Running{request.id, command_named(exchange_.db, request.name), request.wants_type});
   auto arguments = command_arguments(exchange_, caller, running_->function, request.body);
   if (!arguments) {
     running_->result = Result<Bytes>(fail(arguments.error()));
@@ -56,11 +56,10 @@ Result<std::string> SocketCalls::take_answer(const LiveMessages& messages) {
 
 Result<JsonAnswer> SocketCalls::answer_of(const Running& call) const {
   if (!*call.result) return fail(call.result->error());
-  Result<std::string> result =
-      command_result_as_json(call.function, **call.result, call.is_readable ? ResultForm::readable : ResultForm::typed);
+  Result<std::string> result = command_result_as_json(call.function, **call.result);
   if (!result) return fail(result.error());
   const Result<ReadTxn> txn = exchange_.db.read();
-  return JsonAnswer{std::move(*result), txn ? txn->index() : Index()};
+  return JsonAnswer{std::move(*result), txn ? txn->index() : Index(), type_field(call.function, call.wants_type)};
 }
 
 }  // namespace flotilla::http

@@ -36,7 +36,7 @@ class SocketCalls {
   struct Running {
     std::uint64_t id = 0;
     model::Function function;
-    bool is_readable = false;
+    bool wants_type = false;
     std::optional<Result<Bytes>> result = {};
   };
 

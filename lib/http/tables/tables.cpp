@@ -77,7 +77,7 @@ Reply page_of(const Exchange& exchange, const ReadTxn& txn) {
 asio::awaitable<void> list_page(Exchange& exchange) {
   return read_and_send(exchange, page_of,
                        exchange.target.flag("typed")
-                           ? "consistency, from, to, prefix, limit, reverse, watch, page, typed, key, index, readable"
+                           ? "consistency, from, to, prefix, limit, reverse, watch, page, typed, key, index"
                            : "consistency, from, to, prefix, limit, reverse, watch, page, typed, shorten");
 }
 
@@ -87,7 +87,7 @@ asio::awaitable<void> list_rows(Exchange& exchange) {
   const Target& target = exchange.target;
   const bool lines = exchange.header("Accept").find("ndjson") != std::string::npos;
   const std::string_view parameters =
-      target.flag("typed") ? "consistency, from, to, prefix, limit, reverse, watch, typed, key, index, next, readable"
+      target.flag("typed") ? "consistency, from, to, prefix, limit, reverse, watch, typed, key, index, next, with_type"
                            : "consistency, from, to, prefix, limit, reverse, watch, typed";
   Result<ReadTxn> opened = co_await open_read(exchange, parameters);
   const auto held = exchange.listings.hold(std::move(opened));
@@ -190,7 +190,7 @@ asio::awaitable<void> answer_rows(Exchange& exchange) {
     co_return co_await exchange.send(
         Error(Errc::invalid_argument, "the key is empty. To list the table, leave out the last slash"));
   }
-  const char* const known = target.flag("typed") ? "consistency, typed, readable" : "consistency, typed";
+  const char* const known = target.flag("typed") ? "consistency, typed, with_type" : "consistency, typed";
   const ReplyOf one_row = target.flag("typed") ? typed_row_of : value_of;
   co_await read_and_send(exchange, one_row, known);
 }

@@ -9,11 +9,13 @@
 
 #include "encoding/text.hpp"
 #include "encoding/typed_value.hpp"
+#include "encoding/value.hpp"
 #include "flotilla/detail/catalog_view.hpp"
 #include "flotilla/detail/row_writer.hpp"
 #include "flotilla/detail/running_query.hpp"
 #include "flotilla/model/recorded.hpp"
 #include "flotilla/sql.hpp"
+#include "http/tables/typed_rows.hpp"
 
 namespace flotilla::http {
 namespace {
@@ -42,7 +44,8 @@ constexpr KnownField range_fields[] = {{"basis", a_text},
                                        {"reverse", &JsonView::is_boolean},
                                        {"limit", &JsonView::is_number}};
 constexpr KnownField commit_fields[] = {
-    {"basis", a_text}, {"label", a_text}, {"writes", &JsonView::is_array}, {"result"}, {"error", a_text}};
+    {"basis", a_text}, {"name", a_text}, {"args", &JsonView::is_array}, {"writes", &JsonView::is_array},
+    {"result"},        {"error", a_text}};
 constexpr KnownField write_fields[] = {{"table", a_text}, {"key"}, {"value"}, {"remove", &JsonView::is_boolean}};
 
 /// A misspelled `basis` would commit without any check, so this refuses all that it does not know.
@@ -89,7 +92,10 @@ void require(const Place& place, const model::Permission& wanted) {
 class JsonTable {
  public:
   JsonTable(const Place& place, const std::string& name)
-      : txn_(place.txn), recorded_(recorded(place, name)), declared_(*place.member.program.tables.at(name)) {
+      : txn_(place.txn),
+        recorded_(recorded(place, name)),
+        declared_(*place.member.program.tables.at(name)),
+        objects_(place.wants_type) {
     const Bytes tagged = recorded_.tagged({});
     std::string_view rest = tagged;
     tag_ = detail::take_tag(rest);
@@ -107,10 +113,10 @@ class JsonTable {
     return std::move(range.low);
   }
 
-  std::string json_of(std::string_view key, std::string_view row) const {
+  std::string json_of(std::string_view key, std::string_view row) {
     model::JsonRow shown = recorded_.json(key, row);
     if (shown.has_previous_layout) shown = recorded_.json(key, detail::converted_row(declared_, row, tag_));
-    if (shown.error.empty()) return shown.object();
+    if (shown.error.empty()) return objects_.object(recorded_, shown);
     throw model::Rejected(Errc::command_failed, fmt::format("the row {} of {} cannot be read: {}", shown.key,
                                                             declared_.name, JsonView(shown.error).string()));
   }
@@ -123,15 +129,18 @@ class JsonTable {
       if (!write.row) refuse(fmt::format("the rows of {} are texts", declared_.name));
       return write;
     }
-    const auto inspect = [&write](const encoding::TypePlace& place, JsonView value, ValueWriter& out) {
+    const auto inspect = [&write](const encoding::TypePlace& place, JsonView value, ValueWriter& /*out*/) {
       const encoding::Scalar scalar(place.type);
-      if (scalar.type().has_fields() && (value.is_object() || value.is_array()))
-        write.omits_fields |= value.size() / (value.is_object() ? 2 : 1) < scalar.type().parts.size();
-      return scalar.is_floating() && value.raw() == "-0" && (out.number(-0.0), true);  // as JavaScript writes it
+      if (!scalar.type().has_fields() || scalar.type().is_nullable || !(value.is_object() || value.is_array()))
+        return false;
+      // An absent model::Patch is a value of its own, and a read shows it so.
+      const auto is_shown = [](const detail::TypeTree& part) { return !encoding::Scalar(part).type().is_nullable; };
+      const auto shown = static_cast<std::size_t>(std::ranges::count_if(scalar.type().parts, is_shown));
+      write.omits_fields |= value.size() / (value.is_object() ? 2 : 1) < shown;
+      return false;
     };
     const std::string subject = fmt::format("in {} of {}, the row", key.raw().substr(0, key_bytes_max), declared_.name);
-    const encoding::ValueSource source{
-        .subject = subject, .needs_names = true, .read_spelling = inspect, .style = detail::JsonStyle::transaction};
+    const encoding::ValueSource source{.subject = subject, .read_spelling = inspect};
     const Bytes value = encode_json(recorded_.row_type(), *row, source).value();
     const auto format = std::ranges::find_if(
         declared_.formats, [this](const auto& one) { return detail::tag_of_layout(one.layout) == tag_; });
@@ -154,12 +163,13 @@ class JsonTable {
     }
     const std::vector<model::RecordedTable> tables = model::recorded_tables(place.txn, name).value();
     if (tables.empty()) detail::refuse_until_migrated(name);
-    return tables.front().in_style(place.is_readable ? detail::JsonStyle::readable : detail::JsonStyle::transaction);
+    return tables.front();
   }
 
   const ReadTxn& txn_;
   const model::RecordedTable recorded_;
   const detail::TableDeclaration& declared_;
+  RowObjects objects_;
   std::uint32_t tag_ = 0;
 };
 
@@ -204,7 +214,7 @@ std::optional<JsonView> TransactionRequest::field(std::string_view name) const {
 
 std::string TransactionRequest::found_rows(const Place& place) const {
   const std::string name = fields_.at("table").string();
-  const JsonTable table(place, name);
+  JsonTable table(place, name);
   const Table rows = place.txn.table(name);
   std::string found;
   std::size_t bytes = 0;
@@ -279,6 +289,12 @@ Result<Bytes> TransactionRequest::read(const Place& place, const detail::Attempt
 }
 
 Result<detail::Commit> TransactionRequest::commit(const Place& place, bool has_id) const {
+  if (has_id && (!field("name") || !field("args"))) {
+    return fail(
+        Errc::invalid_argument,
+        "a commit with an Idempotency-Key needs the transaction's `name` and `args`, so that the member can tell "
+        "a repetition from another request");
+  }
   detail::Attempt attempt(place.txn, place.member, place.caller, basis_.checks);
   const auto finish = [&]() -> Result<Bytes> {
     // The prefix keeps a client's text from passing for a typed error, such as a conflict.
@@ -289,7 +305,10 @@ Result<detail::Commit> TransactionRequest::commit(const Place& place, bool has_i
   };
   if (auto ran = attempt.run(finish); !ran) return fail(ran.error());
   if (!attempt.ending() && !has_id) return fail(attempt.ending().error());
-  return attempt.commit("HTTP " + (field("label") ? fields_.at("label").string() : ""));
+  // Equal arguments may differ in their spaces, and in the order of their fields.
+  auto args = encoding::Document::from_json(field("args").value_or(JsonView("[]")).raw());
+  if (!args) return fail(args.error());
+  return attempt.commit("HTTP " + field("name").value_or(JsonView(R"("")")).string(), args->root().dump());
 }
 
 }  // namespace flotilla::http

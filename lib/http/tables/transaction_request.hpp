@@ -33,7 +33,7 @@ class TransactionRequest {
     const ReadTxn& txn;
     const detail::Attempt::Member& member;
     const model::Caller& caller;
-    bool is_readable = false;
+    bool wants_type = false;
   };
 
   /// Error: invalid_argument.

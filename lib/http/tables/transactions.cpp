@@ -19,8 +19,8 @@ bool has_applied(DB& db, Index index) {
 
 asio::awaitable<Result<Bytes>> async_read_rows(const Exchange& exchange, const SharedRequest& request) {
   auto read = [request, member = detail::Attempt::Member::of(exchange.db), caller = exchange.caller,
-               is_readable = exchange.target.flag("readable")](const ReadTxn& txn, const auto& stop_reason) {
-    return request->read({txn, member, caller, is_readable}, stop_reason);
+               wants_type = exchange.target.flag("with_type")](const ReadTxn& txn, const auto& stop_reason) {
+    return request->read({txn, member, caller, wants_type}, stop_reason);
   };
   return detail::initiate<Result<Bytes>>(
       [&db = exchange.db, is_sql = request->is_sql(), read = std::move(read)](auto done) {
@@ -50,7 +50,7 @@ asio::awaitable<Result<Bytes>> async_commit(const Exchange& exchange, const Shar
 
 asio::awaitable<void> answer_transaction(Exchange& exchange) {
   const bool is_commit = exchange.target.second == "commit";
-  if (const auto wrong = exchange.check_parameters(is_commit ? "" : "readable"))
+  if (const auto wrong = exchange.check_parameters(is_commit ? "" : "with_type"))
     co_return co_await exchange.send(*wrong);
   const Result<SharedRequest> request = TransactionRequest::parse(
       is_commit ? TransactionRequest::Kind::commit : TransactionRequest::Kind::read, exchange.request.body());

@@ -46,12 +46,21 @@ Result<void> narrow_listing(TypedRows& rows, const Target& target, std::string_v
 
 }  // namespace
 
+std::string RowObjects::object(const model::RecordedTable& table, const model::JsonRow& row) {
+  std::string text = row.object();
+  if (!wants_type_) return text;
+  std::string type = table.type_of(row);
+  if (type == last_type_) return text;
+  last_type_ = std::move(type);
+  return text.insert(text.size() - 1, R"(,"type":)" + json(last_type_));
+}
+
 std::string TypedRows::object(const ReadTxn& txn, std::string_view key, std::string_view value) const {
   const std::string_view row_key = range.row_key(key, value);
   const auto row = range.is_index ? txn.table(table.name()).get(row_key) : value;
   model::JsonRow shown = table.json(row_key, row);
   if (!row) shown.error = json("the index has this row, but the table does not");
-  return shown.object();
+  return objects.object(table, shown);
 }
 
 Result<model::RecordedTable> typed_table(const ReadTxn& txn, std::string_view name) {
@@ -72,7 +81,7 @@ Result<TypedRows> select_typed(const ReadTxn& txn, const Target& target, bool is
     return fail(Errc::invalid_argument, "the path and the query both have a key. Use only one");
   const auto range = table->select(key, index);
   if (!range) return fail(range.error());
-  TypedRows rows{table->readable(target.flag("readable")), *range};
+  TypedRows rows{*table, *range, RowObjects(target.flag("with_type"))};
   if (const auto prefix = target.value("prefix")) {
     if (!table->has_text_keys() || range->is_index)
       return fail(Errc::invalid_argument, "with `typed`, `prefix` is only for a table whose keys are texts. Use `key`");
@@ -98,8 +107,7 @@ Reply typed_row_of(const Exchange& exchange, const ReadTxn& txn) {
   const auto row = txn.table(rows->range.table).get(rows->range.low);
   if (txn.error()) return make_reply(*txn.error());
   if (!row) return make_reply(Error(Errc::not_found, "there is no such key"));
-  Reply reply =
-      make_reply(beast::status::ok, "application/json", rows->table.json(rows->range.low, row).object() + "\n");
+  Reply reply = make_reply(beast::status::ok, "application/json", rows->object(txn, rows->range.low, *row) + "\n");
   reply.set("Flotilla-Index", std::to_string(txn.index().value));
   return reply;
 }

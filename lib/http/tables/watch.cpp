@@ -19,15 +19,16 @@ namespace {
 constexpr std::size_t waiting_bytes_max = 4u << 20;
 
 /// If a row does not fit, a step may have changed the layout, so this reads the stored schema again.
-std::string typed_change(DB& db, model::RecordedTable& table, const Event& event) {
+std::string typed_change(DB& db, TypedRows& typed, const Event& event) {
   const auto row = event.operation == Write::Operation::put ? std::optional(event.value) : std::nullopt;
-  const model::JsonRow shown = table.json(event.key, row);
-  if (shown.error.empty()) return shown.object();
-  const Result<ReadTxn> txn = db.read();
-  const auto newer = txn ? typed_table(*txn, table.name()) : fail(txn.error());
-  if (newer && newer->json(event.key, row).error.empty())
-    table = newer->readable(table.style() == detail::JsonStyle::readable);
-  return table.json(event.key, row).object();
+  model::JsonRow shown = typed.table.json(event.key, row);
+  if (!shown.error.empty()) {
+    const Result<ReadTxn> txn = db.read();
+    const auto newer = txn ? typed_table(*txn, typed.table.name()) : fail(txn.error());
+    if (newer && newer->json(event.key, row).error.empty()) typed.table = *newer;
+    shown = typed.table.json(event.key, row);
+  }
+  return typed.objects.object(typed.table, shown);
 }
 
 /// `id`: empty, unless this is the last event of its log entry.
@@ -49,7 +50,7 @@ std::string text_of(DB& db, std::optional<TypedRows>& typed, const Event& event,
   if (typed && (is_put || event.operation == Write::Operation::remove)) {
     // The subscription also has the longer texts that begin with a key.
     if (!typed->range.contains(event.key)) return id.empty() ? id : fmt::format("id: {}\n\n", id);
-    return fmt::format("{}{}\n\n", head(is_put ? "put" : "remove"), typed_change(db, typed->table, event));
+    return fmt::format("{}{}\n\n", head(is_put ? "put" : "remove"), typed_change(db, *typed, event));
   }
   switch (event.operation) {
     case Write::Operation::put: return with_value("put");
@@ -98,6 +99,7 @@ class News : public std::enable_shared_from_this<News> {
       if (content_) shown_ = {position_.cluster_id, content_->index(), content_->digest()};
       texts_.clear();
       bytes_ = 0;
+      if (typed_) typed_->objects.forget();
     }
     if (shown_.index >= position_.index) position_ = shown_;
     for (std::size_t i = 0; !lost_ && i < news.events.size(); ++i) {
@@ -190,7 +192,7 @@ asio::awaitable<void> send_content(Exchange& exchange, std::shared_ptr<const Rea
                     .to = encoding::end_of_prefix(prefix),
                     .before = "event: put\ndata: ",
                     .after = "\n\n"};
-  if (typed) wanted.use({typed_table(*txn, typed->table.name()).value_or(typed->table), typed->range});
+  if (typed) wanted.use({typed_table(*txn, typed->table.name()).value_or(typed->table), typed->range, typed->objects});
   // This id makes a client that reconnects begin again. After an empty one, it would use the `from` of its URL.
   const auto rows = std::make_shared<RowJsonWriter>(txn, std::move(wanted), "event: reset\nid: reset\ndata: {}\n\n");
   co_await send_rows(exchange, rows);
@@ -223,8 +225,8 @@ asio::awaitable<void> watch(Exchange& exchange) {
   std::optional<TypedRows> typed;
   {
     const bool is_typed = exchange.target.flag("typed");
-    const std::string_view parameters =
-        is_typed ? "watch, prefix, from, consistency, typed, key, readable" : "watch, prefix, from, consistency, typed";
+    const std::string_view parameters = is_typed ? "watch, prefix, from, consistency, typed, key, with_type"
+                                                 : "watch, prefix, from, consistency, typed";
     const Result<ReadTxn> current = co_await open_read(exchange, parameters);
     if (!current) co_return co_await refuse_events(exchange, current.error());
     if (is_typed) {

@@ -1,5 +1,6 @@
 """The functions of both remote clients. flotilla.remote runs them to their end, and flotilla.aio awaits them."""
 import datetime
+import json
 import math
 import secrets
 import time
@@ -9,17 +10,19 @@ from dataclasses import dataclass, field
 from typing import Any, Literal, TypeVar
 
 from . import _json
+from ._declared import RowConverter, result_of
 from ._errors import Error
 from ._failover import Cluster, Timeout
 from ._http import Parameters, Request, header_value, path_of
 from ._sql import Rows, sql_request
 from ._streams import Answer, Change, Listing, LiveQuery, Source, Watch
-from ._tables import Row, Selection, Tables
-from ._transactions import Attempt, Transacting
+from ._tables import ALL_KEYS, Row, Selection, Tables, check_key
+from ._transactions import Attempt, Compared, Transacting
 
 T = TypeVar("T")
 Consistency = Literal["linearizable", "local"] | int
 Text = str | bytes | bytearray | memoryview
+_WITH_TYPE: Parameters = {"with_type": ""}
 
 
 @dataclass(frozen=True)
@@ -32,10 +35,9 @@ class SignIn:
 
 
 class Calls:
-    def __init__(self, cluster: Cluster, readable: bool) -> None:
+    def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
-        self._style: Parameters = {"readable": ""} if readable else {}
-        self._tables = Tables(cluster, self._style)
+        self._tables = Tables(cluster)
 
     async def call(self, name: str, *args: object, request_id: str | None = None,
                    timeout: Timeout | None = None) -> Any:
@@ -44,20 +46,19 @@ class Calls:
         After OutcomeUnknown, repeat the call with the `request_id` of that exception. Pass an id of your own if the
         call may be interrupted or cancelled, or if another process may repeat it.
         """
-        parameters: Parameters = {"typed": "", **self._style}
-        request = Request("POST", path_of("commands", name), parameters, _json.encode(args), _id(request_id))
-        return (await self.cluster.ask(request, self.cluster.search(timeout))).json()["result"]
+        request = Request("POST", path_of("commands", name), _WITH_TYPE, _json.encode(args), _id(request_id))
+        return result_of((await self.cluster.ask(request, self.cluster.search(timeout))).body)
 
-    async def transact(self, function: Callable[[Attempt], Awaitable[T]], label: str, request_id: str | None,
+    async def transact(self, function: Callable[[Attempt], Awaitable[T]], compared: Compared, request_id: str | None,
                        timeout: Timeout | None) -> T:
-        transacting = Transacting(self.cluster, self._style, label, _id(request_id), request_id is not None)
+        transacting = Transacting(self.cluster, compared, _id(request_id), request_id is not None)
         return await transacting.run(function, self.cluster.search(timeout).left())
 
     async def query(self, name: str, *args: object, consistency: Consistency = "linearizable",
                     timeout: Timeout | None = None) -> Any:
         """Runs a query, and returns its result. A number as `consistency` is a log entry that the query must see."""
-        request = Request("POST", path_of("queries", name), _reading(consistency) | self._style, _json.encode(args))
-        return (await self.cluster.ask(request, self.cluster.search(timeout))).json()["result"]
+        request = Request("POST", path_of("queries", name), _reading(consistency) | _WITH_TYPE, _json.encode(args))
+        return result_of((await self.cluster.ask(request, self.cluster.search(timeout))).body)
 
     def live(self, name: str, *args: object, consistency: Consistency = "linearizable") -> Source[Answer]:
         """Yields the result of a query as an Answer, and then each different one, in log order.
@@ -65,7 +66,7 @@ class Calls:
         If a run of the query fails, the iterator raises that Error. If no member serves it for the client's timeout,
         it raises Unavailable. In both cases, you can go on iterating.
         """
-        parameters: Parameters = {**_reading(consistency), **self._style, "watch": ""}
+        parameters: Parameters = {**_reading(consistency), **_WITH_TYPE, "watch": ""}
         return LiveQuery(self.cluster, Request("POST", path_of("queries", name), parameters, _json.encode(args)))
 
     async def sql(self, statement: str, *args: object, consistency: Consistency = "linearizable",
@@ -86,7 +87,7 @@ class Calls:
         view = await self._tables.view(Selection(table, typed, {"key": key}, None, _reading(consistency)), search)
         parameters = dict(view.parameters)
         if view.is_typed() and not parameters["key"]:  # a path cannot have the empty text
-            rows = (await self.cluster.ask(Request("GET", view.path, parameters), search)).json()["rows"]
+            rows = json.loads((await self.cluster.ask(Request("GET", view.path, parameters), search)).body)["rows"]
         else:
             path = path_of("tables", table, parameters.pop("key"))
             try:
@@ -97,12 +98,12 @@ class Calls:
                 raise
             if not view.is_typed():
                 return reply.body
-            rows = [reply.json()]
-        if isinstance(row := view.row(rows[0] if rows else {}), Error):
+            rows = [json.loads(reply.body)]
+        if isinstance(row := view.row(rows[0] if rows else {}, RowConverter()), Error):
             raise row
         return row.value
 
-    def rows(self, table: str, *, key: object = None, index: str | None = None, prefix: Text | None = None,
+    def rows(self, table: str, *, key: object = ALL_KEYS, index: str | None = None, prefix: Text | None = None,
              start: object = None, stop: object = None, reverse: bool = False, page_size: int = 1000,
              typed: bool | None = None, consistency: Consistency = "linearizable") -> Source[Row]:
         """Yields each Row with start <= key < stop, in the order of the table or of an `index`. See get().
@@ -113,14 +114,13 @@ class Calls:
         parameters: Parameters = {**_reading(consistency), **_prefix(prefix), "limit": str(page_size)}
         if reverse:
             parameters["reverse"] = ""
-        keys = {name: one for name, one in [("key", key), ("from", start), ("to", stop)] if one is not None}
+        keys = _selected(key) | {name: one for name, one in [("from", start), ("to", stop)] if one is not None}
         return Listing(self.cluster, self._tables, Selection(table, typed, keys, index, parameters))
 
-    def watch(self, table: str, *, key: object = None, prefix: Text | None = None,
+    def watch(self, table: str, *, key: object = ALL_KEYS, prefix: Text | None = None,
               typed: bool | None = None) -> Source[Change]:
         """Yields the rows of a table, and then each Change once, in log order. See rows() and live()."""
-        keys = {} if key is None else {"key": key}
-        return Watch(self.cluster, self._tables, Selection(table, typed, keys, None, _prefix(prefix)))
+        return Watch(self.cluster, self._tables, Selection(table, typed, _selected(key), None, _prefix(prefix)))
 
     async def put(self, table: str, key: Text, value: Text, *, request_id: str | None = None,
                   timeout: Timeout | None = None) -> None:
@@ -166,6 +166,11 @@ class Calls:
         except Error as error:
             if getattr(error.__cause__ or error, "status", None) != 401:
                 raise
+
+
+def _selected(key: object) -> dict[str, object]:
+    check_key(key)
+    return {} if key is ALL_KEYS else {"key": key}
 
 
 def _issuer(name: str | None) -> Parameters:

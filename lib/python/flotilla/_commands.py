@@ -93,7 +93,8 @@ class Commands:
     def _register(self, options, contexts):
         """Returns the signatures of the commands and those of the queries, by name."""
         by_version = sorted(self._added, key=lambda added: added[3])
-        of_commands = {name: typed or _signatures.UNTYPED for _, typed, name, *_ in by_version}
+        of_commands = dict(_signatures.STANDARD if self._standard else {})
+        of_commands |= {name: typed or _signatures.UNTYPED for _, typed, name, *_ in by_version}
         for names in self._renamed:
             _c.check(library.flotilla_options_add_renamed(options, *names))
         if self._sql:

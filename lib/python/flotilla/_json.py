@@ -8,15 +8,19 @@ import json
 import math
 import uuid
 from collections.abc import Mapping, Set
-from typing import Any
+from typing import Any, NamedTuple
 
 BYTES = (bytes, bytearray, memoryview)
 _DEPTH_MAX = 64  # more than a member accepts; it ends the walk through a value that contains itself
 
 
-def encode(value: object, is_typed: bool = False) -> bytes:
-    """`is_typed` says that the reader knows the type, and so cannot take a dict for bytes."""
-    return json.dumps(plain(value, 0, is_typed), ensure_ascii=False, separators=(",", ":")).encode()
+def encode(value: object, is_typed: bool = False, is_embedded: bool = False) -> bytes:
+    """`is_typed` says that the reader knows the type, and so cannot take a dict for bytes.
+
+    `is_embedded` says that this program has declared that type. Logged commands depend on what this accepts then.
+    """
+    made = _Encoder(is_typed, is_embedded).plain(value, 0)
+    return json.dumps(made, ensure_ascii=False, separators=(",", ":")).encode()
 
 
 def decode(text: bytes) -> Any:
@@ -31,31 +35,58 @@ def to_bytes(value: object) -> bytes:
     raise TypeError(f"bytes or str is needed, not {type(value).__name__}")
 
 
-def plain(value: object, depth: int = 0, is_typed: bool = False) -> object:
+def plain(value: object, is_typed: bool = False) -> object:
     """Returns the same value, made only of the types that JSON has."""
-    if depth > _DEPTH_MAX:
-        raise ValueError("the value is nested too deeply, or contains itself")
-    if isinstance(value, enum.Enum):
-        return plain(value.value, depth + 1, is_typed)
-    if isinstance(value, float) and not math.isfinite(value):
-        raise ValueError(f"JSON cannot carry the number {value}")
-    if isinstance(value, int) and not -2**63 <= value < 2**64:
-        raise ValueError(f"the number {value} has more than 64 bits, so a member would round it")
-    if value is None or isinstance(value, (str, int, float)):
-        return value
-    if isinstance(value, (datetime.date, datetime.timedelta, decimal.Decimal, uuid.UUID)):
-        return _text(value)
-    if isinstance(value, BYTES):
-        return {"base64": base64.b64encode(bytes(value)).decode()}
-    if isinstance(value, (list, tuple)):
-        return [plain(part, depth + 1, is_typed) for part in value]
-    if isinstance(value, Set):  # sorted, because another process may repeat the request
-        return sorted((plain(part, depth + 1, is_typed) for part in value), key=repr)
-    if isinstance(value, Mapping):
-        return _object(value, depth, is_typed)
-    if dataclasses.is_dataclass(value) and not isinstance(value, type):
-        return _object({one.name: getattr(value, one.name) for one in dataclasses.fields(value)}, depth, is_typed)
-    raise TypeError(f"a {type(value).__name__} cannot be sent. Convert it to a number, a str, bytes, a list or a dict")
+    return _Encoder(is_typed, False).plain(value, 0)
+
+
+class _Encoder(NamedTuple):
+    is_typed: bool
+    is_embedded: bool
+
+    def plain(self, value: object, depth: int) -> object:
+        if depth > _DEPTH_MAX:
+            raise ValueError("the value is nested too deeply, or contains itself")
+        if isinstance(value, enum.Enum):
+            # The member numbers its enumerators in its own way. Flags have no name for each of their combinations.
+            by_name = isinstance(value.value, int) and not isinstance(value, enum.Flag) and not self.is_embedded
+            return value.name if by_name else self.plain(value.value, depth + 1)
+        if isinstance(value, float) and not math.isfinite(value):
+            if self.is_embedded:
+                raise ValueError(f"JSON cannot carry the number {value}")
+            return {"$float": json.dumps(value)}
+        if isinstance(value, int) and not -2**63 <= value < 2**64:
+            raise ValueError(f"the number {value} has more than 64 bits, so a member would round it")
+        if value is None or isinstance(value, (str, int, float)):
+            return value
+        if isinstance(value, (datetime.date, datetime.timedelta, decimal.Decimal, uuid.UUID)):
+            return _text(value)
+        if isinstance(value, BYTES):
+            return {"base64": base64.b64encode(bytes(value)).decode()}
+        if isinstance(value, (list, tuple)):
+            return [self.plain(part, depth + 1) for part in value]
+        if isinstance(value, Set):  # sorted, because another process may repeat the request
+            return sorted((self.plain(part, depth + 1) for part in value), key=repr)
+        if isinstance(value, Mapping):
+            return self._object(value, depth)
+        if dataclasses.is_dataclass(value) and not isinstance(value, type):
+            return self._object({one.name: getattr(value, one.name) for one in dataclasses.fields(value)}, depth)
+        raise TypeError(f"a {type(value).__name__} cannot be sent. Convert it to a number, a str, bytes, a list or a "
+                        "dict")
+
+    def _object(self, fields: Mapping[Any, object], depth: int) -> dict[str, object]:
+        made = {}
+        for key, value in fields.items():
+            name = self.plain(key, depth + 1)
+            if isinstance(name, bool) or not isinstance(name, (str, int)):
+                raise TypeError(f"the keys of a dict must be str or int, not {type(key).__name__}. Send a list of "
+                                "pairs")
+            made[str(name)] = self.plain(value, depth + 1)
+        if len(made) < len(fields):
+            raise ValueError("two keys of a dict are the same in JSON, such as 1 and '1'")
+        if not self.is_typed and _stands_for_bytes(made):
+            raise ValueError("a member would take a dict with the only key 'base64' for bytes. Send bytes, or a list")
+        return made
 
 
 def _text(value: datetime.date | datetime.timedelta | decimal.Decimal | uuid.UUID) -> str:
@@ -64,20 +95,6 @@ def _text(value: datetime.date | datetime.timedelta | decimal.Decimal | uuid.UUI
             raise ValueError(f"the datetime {value} has no time zone. Give it one, such as tzinfo=datetime.UTC")
         return value.astimezone(datetime.timezone.utc).isoformat()
     return str(value)
-
-
-def _object(fields: Mapping[object, object], depth: int, is_typed: bool) -> dict[str, object]:
-    made = {}
-    for key, value in fields.items():
-        name = plain(key, depth + 1, is_typed)
-        if isinstance(name, bool) or not isinstance(name, (str, int)):
-            raise TypeError(f"the keys of a dict must be str or int, not {type(key).__name__}. Send a list of pairs")
-        made[str(name)] = plain(value, depth + 1, is_typed)
-    if len(made) < len(fields):
-        raise ValueError("two keys of a dict are the same in JSON, such as 1 and '1'")
-    if not is_typed and _stands_for_bytes(made):
-        raise ValueError("a member would take a dict with the only key 'base64' for bytes. Send bytes, or a list")
-    return made
 
 
 def _stands_for_bytes(fields: dict[str, Any]) -> bool:

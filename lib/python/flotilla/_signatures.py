@@ -32,7 +32,16 @@ class Untyped:
         return data
 
 
+class YesOrNo(Untyped):
+    """The signature of a standard command whose result begins with the byte 1 for yes."""
+
+    def result(self, data: bytes) -> Any:
+        return data.startswith(b"\1")
+
+
 UNTYPED = Untyped()
+STANDARD = dict.fromkeys(
+    [b"put_if_absent", b"compare_and_swap", b"compare_and_remove", b"remove", b"batch", b"remove_batch"], YesOrNo())
 
 
 class _Value:
@@ -43,7 +52,7 @@ class _Value:
         self.text = f"{name}:{self._type.text}".encode()
 
     def encode(self, value: object) -> bytes:
-        return value_from_json(self.text, _json.encode(value, is_typed=True))
+        return value_from_json(self.text, _json.encode(value, is_typed=True, is_embedded=True))
 
     def decode(self, data: bytes) -> Any:
         return self._type.make(json.loads(value_to_json(self.text, data)))

@@ -14,7 +14,7 @@ class Rows(list[tuple[Any, ...]]):
     """The rows of a statement as tuples, with the names of their `columns`, and the `types` of those."""
 
     def __init__(self, result: Mapping[str, Any]) -> None:
-        super().__init__(tuple(map(_cell, row)) for row in result["rows"])
+        super().__init__(tuple(map(_cell, row, result["types"])) for row in result["rows"])
         self.columns: list[str] = result["columns"]
         self.types: list[str] = result["types"]
 
@@ -33,6 +33,8 @@ def sql_request(statement: str, args: Iterable[object], parameters: Parameters, 
 def _parameter(value: object) -> object:
     if isinstance(value, (tuple, Mapping)):  # other drivers take all parameters in this way
         raise TypeError("pass each parameter as an argument of its own. A list becomes JSON, for json_each(?)")
+    if isinstance(value, float) and not math.isfinite(value):
+        raise ValueError(f"a statement cannot take the number {value}")
     if isinstance(value, datetime.timedelta):
         raise TypeError("a duration in SQL is a number. Pass one in the right unit, such as its total_seconds()")
     # SQLite converts a text to compare it with a column, but not with a sum.
@@ -41,5 +43,7 @@ def _parameter(value: object) -> object:
     return value
 
 
-def _cell(value: Any) -> Any:
+def _cell(value: Any, column_type: str) -> Any:
+    if isinstance(value, str) and column_type in ("integer", "unsigned", "number"):
+        return int(value)
     return base64.b64decode(value["base64"]) if isinstance(value, dict) else value

@@ -2,11 +2,13 @@
 import abc
 import collections
 import dataclasses
+import json
 import math
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
 from . import _json
+from ._declared import RowConverter, result_of
 from ._errors import Denied, Error, Unavailable
 from ._failover import Cluster, Search, error_of, is_of_member
 from ._http import EventParser, Request, ServerEvent
@@ -94,8 +96,9 @@ class Listing(Source[Row]):
     async def _fetch(self) -> None:
         search = self._cluster.search()
         view = self._view = self._view or await self._tables.view(self._selection, search)
-        page = (await self._cluster.ask(Request("GET", view.path, view.parameters), search)).json()
-        self._ready.extend(view.row(fields) for fields in page["rows"])
+        page = json.loads((await self._cluster.ask(Request("GET", view.path, view.parameters), search)).body)
+        rows = RowConverter()
+        self._ready.extend(view.row(fields, rows) for fields in page["rows"])
         self._has_more = page["more"]
         if self._has_more:
             self._view = view.after(page)
@@ -171,8 +174,8 @@ class LiveQuery(_Events[Answer]):
     def _hear(self, event: ServerEvent) -> None:
         self._last_event = event.id or self._last_event
         if event.name == "result":
-            fields = _json.decode(event.data)
-            self._show(Answer(fields["result"], fields["index"]), repr(fields["result"]))
+            result = result_of(event.data)
+            self._show(Answer(result, int(event.id or 0)), repr(result))
         elif event.name == "failure":
             fields = _json.decode(event.data)
             error = error_of(fields.get("status", 422), fields.get("code", "command_failed"), fields)
@@ -192,6 +195,7 @@ class Watch(_Events[Change]):
         self._tables, self._selection = tables, selection
         self._view: View | None = None
         self._unconfirmed: list[Change | Error] = []
+        self._rows = RowConverter()
 
     async def _request(self, search: Search) -> Request:
         self._unconfirmed.clear()
@@ -203,7 +207,7 @@ class Watch(_Events[Change]):
         if event.name == "reset":
             self._unconfirmed.clear()
         if event.name:
-            row = self._view.row(_json.decode(event.data))
+            row = self._view.row(json.loads(event.data), self._rows)
             self._unconfirmed.append(row if isinstance(row, Error) else Change(event.name, *row))
         self._last_event = event.id or self._last_event
         # Only the last event of a command has an id. Until then, the next member would send the others again.

@@ -1,12 +1,22 @@
 """Keys and rows in requests. A table of the stored schema has typed ones, and any other table has bytes."""
+import base64
 import dataclasses
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from . import _json
+from ._declared import RowConverter
 from ._errors import Error
 from ._failover import Cluster, Search
 from ._http import Parameters, Request, path_of
+
+ALL_KEYS: Any = object()
+
+
+def check_key(key: object) -> None:
+    """A variable that is None by mistake must not select all rows."""
+    if key is None:
+        raise TypeError("`key` cannot be None. To select all rows, leave it out")
 
 
 class Row(NamedTuple):
@@ -35,20 +45,21 @@ class View:
     def is_typed(self) -> bool:
         return "typed" in self.parameters
 
-    def row(self, fields: dict[str, Any]) -> Row | Error:
-        parts = fields.get("key"), fields.get("value")
+    def row(self, fields: dict[str, Any], rows: RowConverter) -> Row | Error:
+        """`rows` must have seen the earlier rows of the same answer."""
+        parts = rows.convert(fields) if self.is_typed() else (_raw(fields.get("key")), _raw(fields.get("value")))
         if "error" in fields:
             error = Error(f"the row with the key {parts[0]!r}: {fields['error']}", "version_unsupported")
             error.data = Row(*parts)
             return error
-        return Row(*(part if self.is_typed() or part is None else _json.to_bytes(part) for part in parts))
+        return Row(*parts)
 
     def after(self, page: dict[str, Any]) -> "View":
         more: Parameters
         if self.is_typed():
             more = {"next": page["next"]}
         else:
-            last = _json.to_bytes(page["rows"][-1]["key"])
+            last = _raw(page["rows"][-1]["key"]) or b""
             more = {"to": last} if "reverse" in self.parameters else {"from": last + b"\0"}
         return dataclasses.replace(self, parameters={**self.parameters, **more})
 
@@ -56,8 +67,7 @@ class View:
 class Tables:
     """Remembers the types of keys, which never change. It asks again for other tables, which may be recorded later."""
 
-    def __init__(self, cluster: Cluster, style: Parameters) -> None:
-        self._style = style
+    def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._key_types: dict[tuple[str, str | None], str] = {}
 
@@ -76,7 +86,7 @@ class Tables:
             parameters[name] = _word_of(key, key_type or "") if typed else _json.to_bytes(key)
         if selection.index is not None:
             parameters["index"] = selection.index
-        return View(path, {**parameters, **self._style, "typed": ""} if typed else parameters)
+        return View(path, {**parameters, "typed": "", "with_type": ""} if typed else parameters)
 
     async def _read_schema(self, selection: Selection, search: Search) -> None:
         consistency = selection.parameters.get("consistency", "linearizable")
@@ -84,6 +94,12 @@ class Tables:
         for table in reply.json()["tables"]:
             self._key_types[table["name"], None] = table["key"]
             self._key_types.update({(table["name"], index["name"]): index["key"] for index in table["indexes"]})
+
+
+def _raw(text: Any) -> bytes | None:
+    if isinstance(text, dict):
+        return base64.b64decode(text["base64"])
+    return None if text is None else _json.to_bytes(text)
 
 
 def _word_of(key: object, key_type: str) -> bytes:

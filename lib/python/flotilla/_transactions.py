@@ -3,33 +3,40 @@
 Invariant: commit n of a transaction has the request id ID/n, and is sent only after the log has answered commit n - 1
 with a conflict. So at most one of them takes effect, and a rerun with the same id finds it.
 """
+import contextlib
 import contextvars
 import functools
 import hashlib
+import inspect
 import json
 import random
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from time import monotonic
-from typing import Any, TypeVar, cast
+from typing import Any, NamedTuple, TypeVar, cast
 
-from . import _json
+from . import _json, _results
+from ._declared import RowConverter
 from ._errors import Conflict, Error, OutcomeUnknown, Unavailable
 from ._failover import Cluster
-from ._http import Parameters, Request
+from ._http import Request
 from ._sql import Rows, sql_fields
-from ._tables import Row
+from ._tables import ALL_KEYS, Row, check_key
 
 T = TypeVar("T")
 _CONFLICT = "transaction_conflict"
 _CONFLICTS_MAX = 50
-_ALL_KEYS: Any = object()
+_UNASKED_BYTES_MAX = 16_384
 _running: contextvars.ContextVar["Attempt"] = contextvars.ContextVar("flotilla.transaction")
+
+
+def timed_out() -> Unavailable:
+    return Unavailable("the transaction has not ended within its timeout, and has had no effect", "timeout")
 
 
 class Attempt:
     """One run of a transaction's function. Its reads must not overlap, because each extends the basis of the last."""
 
-    def __init__(self, cluster: Cluster, style: Parameters, deadline: float) -> None:
+    def __init__(self, cluster: Cluster, deadline: float) -> None:
         self.basis = ""
         self.index = 0  # of the log entry that the last read has seen
         self.writes: list[object] = []
@@ -39,7 +46,10 @@ class Attempt:
         self.refusal: Exception | None = None
         self.open_reads = 0  # those that an asynchronous function has begun, but not finished
         self.has_ended = False
-        self._cluster, self._style, self._deadline = cluster, style, deadline
+        self._cluster, self._deadline = cluster, deadline
+
+    def seconds_left(self) -> float:
+        return self._deadline - monotonic()
 
     async def get(self, table: str, key: object) -> Any:
         """Returns the row of a key, or None. A key of several parts is a tuple, a dict or a dataclass."""
@@ -49,20 +59,21 @@ class Attempt:
         """Returns a row or None for each key, in one request."""
         if isinstance(keys, (str, *_json.BYTES)):
             raise TypeError("`keys` is a list of keys. For a single one, use get()")
-        return [row and row["value"] for row in (await self._read({"table": table, "keys": list(keys)}))["rows"]]
+        found, rows = await self._read({"table": table, "keys": list(keys)}), RowConverter()
+        return [row and rows.convert(row)[1] for row in found["rows"]]
 
-    async def rows(self, table: str, *, key: object = _ALL_KEYS, index: str | None = None, start: object = None,
+    async def rows(self, table: str, *, key: object = ALL_KEYS, index: str | None = None, start: object = None,
                    stop: object = None, reverse: bool = False, limit: int | None = None) -> list[Row]:
         """Returns each Row with start <= key < stop, in the order of the table or of an `index`.
 
         `key` selects the rows whose key, or key in the index, begins with these parts.
         """
-        if key is None:
-            raise TypeError("`key` cannot be None. To select all rows, leave it out")
-        fields = {"table": table, "index": index, "key": None if key is _ALL_KEYS else key, "from": start, "to": stop,
+        check_key(key)
+        fields = {"table": table, "index": index, "key": None if key is ALL_KEYS else key, "from": start, "to": stop,
                   "reverse": reverse, "limit": limit}
         found = await self._read({name: value for name, value in fields.items() if value is not None})
-        return [Row(row["key"], row["value"]) for row in found["rows"]]
+        rows = RowConverter()
+        return [Row(*rows.convert(row)) for row in found["rows"]]
 
     async def sql(self, statement: str, *args: object) -> Rows:
         """Runs a SELECT on declared tables, as the client's sql() does."""
@@ -85,11 +96,11 @@ class Attempt:
             raise self.refusal
 
     async def post(self, route: str, fields: dict[str, object], request_id: str | None = None) -> Any:
-        if (seconds := self._deadline - monotonic()) <= 0:
-            raise Unavailable("the transaction has not ended within its timeout, and has had no effect", "timeout")
+        if (seconds := self.seconds_left()) <= 0:
+            raise timed_out()
         body = _json.encode(fields | {"basis": self.basis}, is_typed=True)
-        request = Request("POST", f"/batch/{route}", self._style if route == "read" else {}, body, request_id)
-        return (await self._cluster.ask(request, self._cluster.search(seconds))).json()["result"]
+        request = Request("POST", f"/batch/{route}", {"with_type": ""} if route == "read" else {}, body, request_id)
+        return json.loads((await self._cluster.ask(request, self._cluster.search(seconds))).body)["result"]
 
     def _check_running(self) -> None:
         if self.has_ended:
@@ -131,11 +142,18 @@ class _Conflicted(Exception):
     """Its argument says what has changed."""
 
 
+class Compared(NamedTuple):
+    """What the member compares if a request id comes again."""
+
+    name: str
+    args: list[str]
+
+
 class Transacting:
     """One call of transact(). `is_repeatable` says that the caller has chosen the id, and may have used it before."""
 
-    def __init__(self, cluster: Cluster, style: Parameters, label: str, request_id: str, is_repeatable: bool) -> None:
-        self._cluster, self._style, self._label = cluster, style, label
+    def __init__(self, cluster: Cluster, compared: Compared, request_id: str, is_repeatable: bool) -> None:
+        self._cluster, self._compared = cluster, compared._asdict()
         self._id, self._is_repeatable = request_id, is_repeatable
         self._commits = 0
 
@@ -147,7 +165,7 @@ class Transacting:
         while True:
             begun = monotonic()
             try:
-                return await self._attempt(function, Attempt(self._cluster, self._style, deadline))
+                return await self._attempt(function, Attempt(self._cluster, deadline))
             except _Conflicted as conflict:
                 what = str(conflict)
             conflicts, spent = conflicts + 1, monotonic() - begun
@@ -167,7 +185,7 @@ class Transacting:
             result = await function(attempt)
             attempt.check_complete()
             needs_commit = attempt.writes or self._is_repeatable
-            sent = _json.encode(result, is_typed=True) if needs_commit else b"null"
+            sent = self._kept(result) if needs_commit else None
         except Exception as error:
             failure = error
         finally:
@@ -183,15 +201,24 @@ class Transacting:
             return cast(T, await self._end_with(failure, attempt))
         if not needs_commit:
             return result
-        stored = await self._commit(attempt, {"writes": attempt.writes, "result": result})
-        return result if stored == _json.decode(sent) else cast(T, stored)
+        stored = await self._commit(attempt, {"writes": attempt.writes, "result": sent})
+        return result if stored == sent else cast(T, _results.decode(stored))
+
+    def _kept(self, result: object) -> str | None:
+        """Without the caller's id, only a repetition after OutcomeUnknown needs the result, so it must not block."""
+        if self._is_repeatable:
+            return _results.encode(result)
+        with contextlib.suppress(TypeError, ValueError, RecursionError):
+            if len(text := _results.encode(result)) <= _UNASKED_BYTES_MAX:
+                return text
+        return None
 
     async def _end_with(self, failure: Exception, attempt: Attempt) -> Any:
         """The function may have failed because an earlier call has committed. This then returns that call's result."""
         if self._is_repeatable:
             message = f"{type(failure).__name__}: {failure}"[:900].encode(errors="replace").decode()
             try:
-                return await self._commit(attempt, {"error": message})
+                return _results.decode(await self._commit(attempt, {"error": message}))
             except Error as error:
                 if not str(error).endswith(message):
                     raise error from failure
@@ -201,7 +228,7 @@ class Transacting:
         while True:
             self._commits += 1
             try:
-                return await attempt.post("commit", {"label": self._label, **ending}, f"{self._id}/{self._commits}")
+                return await attempt.post("commit", self._compared | ending, f"{self._id}/{self._commits}")
             except OutcomeUnknown as unknown:
                 raise OutcomeUnknown(f"the transaction may have taken effect, or may still do so. Repeat it with the "
                                      f"request id {self._id!r}. It ended with: {unknown.__cause__}", self._id) from None
@@ -213,18 +240,37 @@ class Transacting:
                     raise _Conflicted(error.data[0]) from None
 
 
-def label_of(function: object, args: Sequence[object]) -> str:
-    """Names a call, so that a request id that comes again with another function or other arguments is refused."""
+def compared_call(function: object, args: Sequence[object], name: str | None, has_id: bool) -> Compared:
+    """Without an id, a call that cannot be described still runs, but cannot be repeated after OutcomeUnknown."""
+    try:
+        return _described(function, args, name)
+    except TypeError:
+        if has_id:
+            raise
+        return Compared("", [])
+
+
+def _described(function: object, args: Sequence[object], name: str | None) -> Compared:
+    """Unless the call has a `name`, the object of a method counts as an argument."""
     keywords: dict[str, object] = {}
     if isinstance(function, functools.partial):
         args, keywords, function = (*function.args, *args), function.keywords, function.func
-    values = [list(map(_comparable, args)), {name: _comparable(value) for name, value in keywords.items()}]
-    digest = hashlib.sha256(json.dumps(values, sort_keys=True).encode()).hexdigest()[:32]
-    return f"{digest} {getattr(function, '__name__', type(function).__name__)}"
-
-
-def _comparable(value: object) -> object:
+    if name is None:
+        owner = None if inspect.isfunction(function) else getattr(function, "__self__", function)
+        name = getattr(function, "__qualname__", "")
+        if owner is not None:
+            name = f"{(owner if isinstance(owner, type) else type(owner)).__qualname__} {name}"
+            args = args if isinstance(owner, type) else (_fields_of(owner), *args)
+        if name.endswith("<lambda>"):
+            raise TypeError("with a request id, a transaction needs a name. Use `def`, or pass `name`")
     try:
-        return _json.plain(value, is_typed=True)
-    except (TypeError, ValueError):  # such as a connection, which another process cannot have again
-        return type(value).__name__
+        values = json.dumps(_json.plain([args, keywords], is_typed=True), sort_keys=True)
+    except (TypeError, ValueError) as error:
+        raise TypeError(f"with a request id, the member compares the arguments of a transaction, but {error}. Let the "
+                        "function capture what does not describe the request, such as a connection. For a method, "
+                        "pass `name`, so that its object is not compared") from None
+    return Compared(f"Python {name}", [hashlib.sha256(values.encode()).hexdigest()])  # the arguments may be large
+
+
+def _fields_of(owner: object) -> object:
+    return vars(owner) if hasattr(owner, "__dict__") else owner

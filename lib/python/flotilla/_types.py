@@ -65,7 +65,7 @@ _SCALARS: dict[type, tuple[str, Callable[[Any], Any], str]] = {
     int: ("i64", int, "an integer"),
     float: ("f64", float, "a finite number"),  # NaN and the infinities arrive as objects, which float() refuses
     str: ("text", _str, "valid UTF-8"),
-    bytes: ("text", _bytes, "bytes"),
+    bytes: ("text{blob}", _bytes, "bytes"),
     Decimal: ("text", _decimal, 'a decimal such as "12.50"'),
     uuid.UUID: ("array16{uuid}(u8)", uuid.UUID, "a UUID"),
     # These are texts, because the library's own types also take a number, whose unit a caller can only guess.

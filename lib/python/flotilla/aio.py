@@ -20,7 +20,7 @@ from ._failover import Cluster, Timeout
 from ._sql import Rows
 from ._streams import Answer, Change, Source
 from ._tables import Row
-from ._transactions import Attempt, Writes, label_of
+from ._transactions import Attempt, Writes, compared_call, timed_out
 
 __all__ = ["Answer", "Change", "Client", "Conflict", "Denied", "Error", "OutcomeUnknown", "Row", "Rows", "SignIn",
            "Stream", "Transaction", "Unavailable"]
@@ -133,8 +133,8 @@ class Client:
     """
 
     def __init__(self, addresses: str | Iterable[str], token: str | None = None, timeout: Timeout = 10, *,
-                 tls: ssl.SSLContext | None = None, readable: bool = False) -> None:
-        self._calls = Calls(Cluster(AsyncioNetwork(), addresses, token, timeout, tls), readable)
+                 tls: ssl.SSLContext | None = None) -> None:
+        self._calls = Calls(Cluster(AsyncioNetwork(), addresses, token, timeout, tls))
         self._streams: weakref.WeakSet[Stream[Any]] = weakref.WeakSet()
 
     call = _awaiting(Calls.call)
@@ -151,10 +151,19 @@ class Client:
     sign_out = _awaiting(Calls.sign_out)
 
     async def transact(self, function: Callable[..., Awaitable[T]], *args: object, request_id: str | None = None,
-                       timeout: Timeout | None = None) -> T:
+                       name: str | None = None, timeout: Timeout | None = None) -> T:
         """Awaits `function(txn, *args)` as a transaction. See flotilla.remote.Client.transact()."""
-        return await self._calls.transact(lambda attempt: function(Transaction(attempt), *args),
-                                          label_of(function, args), request_id, timeout)
+        async def attempt(its: Attempt) -> T:
+            try:
+                async with asyncio.timeout(its.seconds_left()) as limit:
+                    return await function(Transaction(its), *args)
+            except TimeoutError:
+                if not limit.expired():
+                    raise
+            its.failure = timed_out()
+            raise its.failure
+        compared = compared_call(function, args, name, request_id is not None)
+        return await self._calls.transact(attempt, compared, request_id, timeout)
 
     async def close(self) -> None:
         """Ends all streams, and closes the connections. A call that has begun makes no further attempt."""

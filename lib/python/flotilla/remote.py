@@ -20,7 +20,7 @@ from ._failover import Cluster, Timeout
 from ._sql import Rows
 from ._streams import Answer, Change, Source
 from ._tables import Row
-from ._transactions import Attempt, Writes, label_of
+from ._transactions import Attempt, Writes, compared_call
 
 __all__ = ["Answer", "Change", "Client", "Conflict", "Denied", "Error", "OutcomeUnknown", "Row", "Rows", "SignIn",
            "Stream", "Transaction", "Unavailable"]
@@ -113,12 +113,11 @@ class Client:
 
     `addresses` are "HOST:PORT" or URLs. With "https://", the system's authorities must have signed the certificates.
     `tls` names others, and makes all addresses use TLS. `timeout` limits each call with all its attempts, in seconds.
-    With `readable`, results have the names of enumerators, and dates and times in ISO 8601.
     """
 
     def __init__(self, addresses: str | Iterable[str], token: str | None = None, timeout: Timeout = 10, *,
-                 tls: ssl.SSLContext | None = None, readable: bool = False) -> None:
-        self._calls = Calls(Cluster(BlockingNetwork(), addresses, token, timeout, tls), readable)
+                 tls: ssl.SSLContext | None = None) -> None:
+        self._calls = Calls(Cluster(BlockingNetwork(), addresses, token, timeout, tls))
         self._streams: weakref.WeakValueDictionary[int, Stream[Any]] = weakref.WeakValueDictionary()
 
     call = _blocking(Calls.call)
@@ -135,18 +134,20 @@ class Client:
     sign_out = _blocking(Calls.sign_out)
 
     def transact(self, function: Callable[..., T], *args: object, request_id: str | None = None,
-                 timeout: Timeout | None = None) -> T:
+                 name: str | None = None, timeout: Timeout | None = None) -> T:
         """Runs `function(txn, *args)` as a transaction, at most once in effect, and returns its result.
 
         The function runs again if what it has read is out of date, and too many such attempts raise Conflict. With a
-        `request_id`, a repeated call returns the first result as JSON has it, or raises the first failure.
+        `request_id`, a call that repeats a successful one returns its result. It must have the same arguments and the
+        same `name`, which defaults to that of the function.
         """
         async def attempt(its: Attempt) -> T:
             result = function(Transaction(its), *args)
             if inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
                 raise TypeError("a transaction must end when its function returns. For `async def`, use flotilla.aio")
             return result
-        return run(self._calls.transact(attempt, label_of(function, args), request_id, timeout))
+        compared = compared_call(function, args, name, request_id is not None)
+        return run(self._calls.transact(attempt, compared, request_id, timeout))
 
     def close(self) -> None:
         """Ends all streams, and closes the connections. A call that has begun makes no further attempt."""

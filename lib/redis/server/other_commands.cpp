@@ -1,6 +1,7 @@
 // Calls of the commands that the application has registered in the database itself.
 #include "encoding/function_json.hpp"
 #include "flotilla/encoding.hpp"
+#include "flotilla/model/functions.hpp"
 #include "redis/resp/text.hpp"
 #include "redis/server/handlers.hpp"
 
@@ -41,9 +42,11 @@ asio::awaitable<void> handlers::call_other(Session& session, const Words& words)
   } catch (const Refusal& refusal) {
     co_return session.connection.refuse(refusal.text);
   }
-  if (known->types) result = encoding::result_with_own_texts(known->types->result_meaning, result);
+  if (known->types) result = encoding::result_with_own_texts(model::Function::of(*known).noted_result(), result);
   Writer out;
-  if (!known->types) {
+  if (known->answers_yes_or_no) {
+    out.integer(result.starts_with('\1') ? 1 : 0);
+  } else if (!known->types) {
     out.bulk(result);
   } else if (ValueReader in(result); in.at_end()) {
     out.status("OK");

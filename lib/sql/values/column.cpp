@@ -188,7 +188,7 @@ double Column::real_of(std::uint64_t rank) const {
 
 std::string_view Column::bytes_of(Cell& of) const {
   if (!std::exchange(of.is_encoded, false)) return of.bytes;
-  auto json = detail::json_of_value(type, of.bytes, detail::JsonStyle::readable);
+  auto json = detail::json_of_value(type, of.bytes);
   if (!json) throw std::runtime_error(fmt::format("a value of {} is not of the declared type", name));
   return of.bytes = of.storage = std::move(*json);
 }

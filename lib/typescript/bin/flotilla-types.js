@@ -8,15 +8,15 @@ import { describe } from './openapi.js';
 const usage = `usage: flotilla-types MEMBER|FILE.json OUTPUT.ts
 
 Writes the types of a program's commands and queries, for the option \`api\` of a Client.
-A member is asked for /openapi.json?typed&readable, with the token in FLOTILLA_TOKEN.
-A file holds that document, with or without \`readable\`.`;
+A member is asked for /openapi.json, with the token in FLOTILLA_TOKEN.
+A file holds that document.`;
 
 /** @param {string} member */
 async function download(member) {
   checkAddress(member);
   const token = process.env.FLOTILLA_TOKEN;
   const headers = new Headers(token ? { Authorization: `Bearer ${token}` } : {});
-  const response = await send(member, '/openapi.json?typed&readable', { headers, signal: AbortSignal.timeout(60_000) });
+  const response = await send(member, '/openapi.json', { headers, signal: AbortSignal.timeout(60_000) });
   if (response.ok) return response.text();
   if (response.status === 401 && !token) throw new Error('it needs a token. Set FLOTILLA_TOKEN');
   throw errorOf(await readAnswer(response));

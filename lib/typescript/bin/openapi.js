@@ -7,10 +7,10 @@ import { mapValues } from '../src/values.js';
  *   anyOf?: Schema[], oneOf?: Schema[], items?: Schema, prefixItems?: Schema[], properties?: Record<string, Schema>,
  *   additionalProperties?: Schema | boolean, format?: string, 'x-flotilla-type'?: string }} Schema
  * @typedef {{ content: Record<string, { schema: Schema }> }} Body
- * @typedef {{ operationId?: string, parameters?: Schema[], requestBody: Body, responses: Record<string, Body> }} Operation
+ * @typedef {{ operationId?: string, requestBody: Body, responses: Record<string, Body> }} Operation
  * @typedef {{ paths: Record<string, { post?: Operation }>, components: { schemas: Record<string, Schema> } }} Document
  * @typedef {Record<string, { args: Shape, result: Shape }>} Signatures
- * @typedef {{ isReadable: boolean, commands: Signatures, queries: Signatures, named: Record<string, Shape> }} Description
+ * @typedef {{ commands: Signatures, queries: Signatures, named: Record<string, Shape> }} Description
  */
 
 /**
@@ -28,7 +28,6 @@ export function describe(document) {
    */
   function component(name) {
     if (name === 'Text') return 'text';
-    if (name === 'Fraction') return 'float';
     if (!(name in named)) {
       named[name] = 'unknown';  // it may contain itself
       named[name] = shapeOf(document.components.schemas[name]);
@@ -42,17 +41,12 @@ export function describe(document) {
    */
   function shapeOf(schema = {}) {
     const { $ref, type, anyOf = schema.oneOf, enum: values, additionalProperties: others } = schema;
-    if (isBlob(schema)) return 'blob';
-    if (anyOf?.[0]['x-flotilla-type'] === 'nullable') return { patch: shapeOf(anyOf[0].prefixItems?.[0]) };
-    // The keys of an object cannot be bytes, so a map of blobs keeps only its form as a list of pairs.
-    if (anyOf?.[0].type === 'object' && !anyOf[0].properties && isBlob(anyOf[1]?.items?.prefixItems?.[0])) return shapeOf(anyOf[1]);
+    const { 'x-flotilla-type': special, ...usual } = schema;
+    if (special) return special === 'blob' ? 'blob' : { patch: shapeOf(usual) };
     if ($ref) return component($ref.slice($ref.lastIndexOf('/') + 1));
     // The client converts the strings that stand for large integers, NaN and the infinities.
     if (anyOf?.[1]?.pattern === '^-?[0-9]+$') return 'bigint';
     if (anyOf?.[1]?.enum?.includes('-Infinity')) return 'float';
-    // A number has no unit, so it is left out unless results have that form.
-    const hasUnit = ['date-time', 'duration'].includes(anyOf?.[1]?.format ?? '');
-    if (anyOf && hasUnit && (isReadable || shapeOf(anyOf[0]) === 'bigint')) return shapeOf(anyOf[1]);
     if (schema.format === 'duration') return 'duration';
     if (anyOf) return { anyOf: anyOf.map(shapeOf) };
     if (values) return type === 'string' ? { names: values.map(String) } : { is: Number(values[0]) };
@@ -81,22 +75,6 @@ export function describe(document) {
 
   const commands = operations('/commands/');
   const queries = operations('/queries/');
-  /** @param {Operation} command */
-  const isPlain = (command) => 'maxItems' in command.requestBody.content['application/json'].schema && !takes(command, 'always_typed');
-  if (Object.values(commands).some(isPlain)) throw new Error('this document lacks the names of fields. Use /openapi.json?typed');
-  const isReadable = [...Object.values(commands), ...Object.values(queries)].some((one) => takes(one, 'always_readable'));
-  return { isReadable, commands: mapValues(commands, signatureOf), queries: mapValues(queries, signatureOf), named };
-}
-
-/** @param {Schema | undefined} schema */
-function isBlob(schema) {
-  return schema?.['x-flotilla-type'] === 'blob';
-}
-
-/**
- * @param {Operation} operation
- * @param {string} parameter
- */
-function takes({ parameters = [] }, parameter) {
-  return parameters.some(({ $ref }) => $ref === `#/components/parameters/${parameter}`);
+  if (!document.components.schemas.Blob) throw new Error('this document is from a release before 2.0. Get it again from a member');
+  return { commands: mapValues(commands, signatureOf), queries: mapValues(queries, signatureOf), named };
 }

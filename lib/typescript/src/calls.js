@@ -25,7 +25,7 @@ const unansweredMax = 256;
  * @property {number} number counts the calls of this client
  * @property {number} patienceMs
  * @property {number} copies how many attempts may have taken effect
- * @property {{ resolve: (result: unknown) => void, reject: (error: unknown) => void } | undefined} caller while it waits
+ * @property {{ resolve: (answer: Message) => void, reject: (error: unknown) => void } | undefined} caller while it waits
  * @property {number} guardsUpTo the newest call that had been made when the time of this one ran out
  * @property {(() => void)[]} cleanups
  */
@@ -62,7 +62,7 @@ export class CallQueue {
   /**
    * @param {Request} request
    * @param {CallOptions} options
-   * @returns {Promise<unknown>}
+   * @returns {Promise<Message>}
    */
   add(request, { timeoutMs, signal }) {
     const ms = checkTimeout(timeoutMs ?? this.#cluster.timeoutMs);
@@ -257,7 +257,7 @@ export class CallQueue {
     this.#retire(call);
     if (answer.error === undefined) {
       this.#cluster.see(answer.index);
-      return call.caller?.resolve(answer.result);
+      return call.caller?.resolve(answer);
     }
     const error = errorOf(answer);
     if (error.code !== 'outcome_unknown') call.copies = outcomes.includes(error.code) ? 0 : call.copies - 1;

@@ -1,20 +1,23 @@
 /** @import { ArgsAnd, CallOptions, ClientOptions, Functions, LiveQuery, Observer } from './types.js' */
 /** @import { Transaction } from './transactions.js' */
-/** @import { QueryOptions, Question, Rows, SqlValue, Untyped } from './types.js' */
-import { argumentOf, checkStatement } from './arguments.js';
+/** @import { Message, QueryOptions, Question, Rows, SqlValue, TransactionOptions, Untyped } from './types.js' */
+import { checkBlobs, checkStatement } from './arguments.js';
 import { CallQueue } from './calls.js';
 import { checkTimeout, Cluster } from './cluster.js';
+import { Commits } from './commits.js';
+import { resultOf, sqlRows } from './declared.js';
 import { FlotillaError, isOfToken, signedOut } from './errors.js';
 import { headerValue, isBrowser } from './http.js';
 import { stringify } from './json.js';
 import { LiveGroup, refusedLiveQuery } from './live.js';
 import { Queries } from './queries.js';
+import { comparedFields } from './repeatable.js';
 import { newRequestId } from './request_id.js';
 import { fitsSocket, openSocket } from './socket.js';
 import { openStreams } from './streams.js';
 import { Tokens } from './tokens.js';
 import { Transacting } from './transactions.js';
-import { absent, isObject, typed, untyped } from './values.js';
+import { isObject, typed } from './values.js';
 
 /**
  * A misspelled `requestId`, or an argument in the place of the options, must not pass unnoticed.
@@ -58,11 +61,10 @@ function statementOf(sql, args) {
 export class Client {
   #cluster;
   #calls;
+  #commits;
   #queries;
   #isSignedOut = false;
   #api;
-  /** @type {Record<string, string>} */
-  #style;
   /** @type {LiveGroup[]} */
   #groups = [];
 
@@ -74,9 +76,9 @@ export class Client {
     checkOptions(options, 'token', 'api', 'timeoutMs');
     this.#cluster = new Cluster(members, new Tokens(options.token), options.timeoutMs ?? 30_000);
     this.#calls = new CallQueue(this.#cluster);
+    this.#commits = new Commits(this.#cluster);
     this.#queries = new Queries(this.#cluster, this.#calls);
     this.#api = options.api;
-    this.#style = options.api?.isReadable ? { readable: 'true' } : {};
   }
 
   /** The newest log entry that this client has seen. After a command, it includes that command. */
@@ -97,37 +99,45 @@ export class Client {
     checkOptions(options, 'requestId', 'timeoutMs', 'signal');
     const requestId = headerValue('a request id', options.requestId ?? newRequestId());
     const path = pathOf('commands', name);
-    const fields = `"command":${JSON.stringify(name)},"args":${body},"readable":${'readable' in this.#style},` +
+    const fields = `"command":${JSON.stringify(name)},"args":${body},"with_type":${!this.#knows('commands', name)},` +
       `"request_id":${JSON.stringify(requestId)}`;
     this.#checkUsable();
-    const request = { path, parameters: { typed: 'true', ...this.#style }, body, requestId, fields };
+    const request = { path, parameters: this.#parametersOf('commands', name), body, requestId, fields };
     return this.#convert('commands', name, await this.#calls.add(request, options));
   }
 
   /**
    * Runs a function as a transaction, at most once in effect, and returns its result. The function runs again if what it has
-   * read is out of date. With a `requestId`, a repeated call returns the first result as JSON has it, or throws the first failure.
+   * read is out of date. With a `requestId`, a call that repeats a successful one returns its result.
    * @template T
-   * @param {(txn: Transaction) => T | Promise<T>} run
-   * @param {CallOptions} [options]
+   * @template {readonly unknown[]} [Args=[]]
+   * @param {(txn: Transaction, ...args: Args) => T | Promise<T>} run
+   * @param {TransactionOptions<Args>} [options]
    * @returns {Promise<T>}
    */
   async transact(run, options = {}) {
     if (typeof run !== 'function') throw new TypeError('transact() takes a function, such as async (txn) => { ... }');
-    checkOptions(options, 'requestId', 'timeoutMs', 'signal');
+    checkOptions(options, 'requestId', 'name', 'args', 'timeoutMs', 'signal');
+    const isRepeatable = options.requestId !== undefined;
+    const compared = isRepeatable || options.name !== undefined ? comparedFields(options.name, options.args) : undefined;
+    const earlierCalls = this.#calls.ended;
     const timeoutMs = checkTimeout(options.timeoutMs ?? this.#cluster.timeoutMs);
     const requestId = headerValue('a request id', options.requestId ?? newRequestId());
     const transacting = new Transacting({
-      read: (body, limits) => {
+      read: async (body, limits) => {
         this.#checkUsable();
-        return this.#queries.ask(() => ({ path: '/batch/read', parameters: this.#style, body }), limits);
+        return (await this.#queries.ask(() => ({ path: '/batch/read', parameters: { with_type: 'true' }, body }), limits)).result;
       },
-      commit: (body, id, limits) => {
+      commit: async (body, id, limits) => {
         this.#checkUsable();
-        return this.#calls.add({ path: '/batch/commit', parameters: {}, body, requestId: id }, limits);
+        return (await this.#commits.add({ path: '/batch/commit', parameters: {}, body, requestId: id }, limits)).result;
       },
-    }, { requestId, isRepeatable: options.requestId !== undefined, timeoutMs, signal: options.signal });
-    return transacting.run(run);
+    }, { requestId, isRepeatable, compared, timeoutMs, signal: options.signal });
+    const args = /** @type {Args} */ (options.args ?? []);
+    return transacting.run(async (txn) => {
+      await earlierCalls;  // even a transaction without reads takes effect after them
+      return run(txn, ...args);
+    });
   }
 
   /**
@@ -153,7 +163,7 @@ export class Client {
     const timeoutMs = Math.ceil(options.timeoutMs ?? this.#cluster.timeoutMs);
     question.parameters.timeout = `${timeoutMs}ms`;
     question.fields += `,"timeout_ms":${timeoutMs}`;
-    return /** @type {Rows} */ (untyped(await this.#read(question, options)));
+    return sqlRows((await this.#read(question, options)).result);
   }
 
   /**
@@ -165,7 +175,7 @@ export class Client {
    * @returns {LiveQuery}
    */
   live(name, args, observer) {
-    return this.#follow(this.#questionOf(name, args), (json) => this.#convert('queries', name, json), observer);
+    return this.#follow(this.#questionOf(name, args), (answer) => this.#convert('queries', name, answer), observer);
   }
 
   /**
@@ -176,7 +186,7 @@ export class Client {
    * @returns {LiveQuery}
    */
   liveSql(statement, args, observer) {
-    return this.#follow(statementOf(statement, args), untyped, observer);
+    return this.#follow(statementOf(statement, args), ({ result }) => sqlRows(result), observer);
   }
 
   /**
@@ -202,6 +212,7 @@ export class Client {
     const why = this.#cluster.close();
     if (this.#isSignedOut) void this.#calls.ended.then(() => this.#calls.end(why));
     else this.#calls.end(why);
+    this.#commits.end(why);
     this.#queries.end(why);
     for (const group of this.#groups) group.end();
   }
@@ -219,7 +230,26 @@ export class Client {
   #bodyOf(kind, name, args) {
     if (!Array.isArray(args) && !isObject(args)) throw new TypeError('the arguments are an array such as ["alice", 90], or one object');
     const api = this.#api;
-    return stringify(api && Object.hasOwn(api.args[kind], name) ? argumentOf(args, api.args[kind][name], api.named) : args);
+    if (api && Object.hasOwn(api.args[kind], name)) checkBlobs(args, api.args[kind][name], api.named);
+    return stringify(args);
+  }
+
+  /**
+   * Whether the generated types have this function. Otherwise, the member is asked for the type of each result.
+   * @param {keyof Functions} kind
+   * @param {string} name
+   */
+  #knows(kind, name) {
+    return this.#api !== undefined && Object.hasOwn(this.#api[kind], name);
+  }
+
+  /**
+   * @param {keyof Functions} kind
+   * @param {string} name
+   * @returns {Record<string, string>}
+   */
+  #parametersOf(kind, name) {
+    return this.#knows(kind, name) ? {} : { with_type: 'true' };
   }
 
   /**
@@ -229,8 +259,8 @@ export class Client {
    */
   #questionOf(name, args) {
     const body = this.#bodyOf('queries', name, args);
-    const fields = `"query":${JSON.stringify(name)},"args":${body},"readable":${'readable' in this.#style}`;
-    return { path: pathOf('queries', name), parameters: this.#style, body, fields };
+    const fields = `"query":${JSON.stringify(name)},"args":${body},"with_type":${!this.#knows('queries', name)}`;
+    return { path: pathOf('queries', name), parameters: this.#parametersOf('queries', name), body, fields };
   }
 
   /**
@@ -251,7 +281,7 @@ export class Client {
 
   /**
    * @param {Question} question
-   * @param {(json: unknown) => unknown} convert
+   * @param {(answer: Message) => unknown} convert
    * @param {Observer<unknown>} observer
    */
   #follow(question, convert, observer) {
@@ -274,12 +304,12 @@ export class Client {
   /**
    * @param {keyof Functions} kind
    * @param {string} name
-   * @param {unknown} json
+   * @param {Message} answer
    */
-  #convert(kind, name, json) {
-    if (!this.#api || !Object.hasOwn(this.#api[kind], name)) return untyped(json);
-    const value = typed(json, this.#api[kind][name], this.#api.named);
-    if (value !== undefined) return value === absent ? undefined : value;
+  #convert(kind, name, answer) {
+    if (!this.#api || !this.#knows(kind, name)) return resultOf(answer);
+    const value = typed(answer.result, this.#api[kind][name], this.#api.named);
+    if (value !== undefined) return value;
     const problem = `the result of "${name}" is not of its generated type. Run flotilla-types again`;
     if (kind === 'queries') throw new FlotillaError(problem, 'version_unsupported');
     throw new FlotillaError(`the command has taken effect, but ${problem}`, 'already_applied');

@@ -41,7 +41,7 @@ export class Cluster {
   }
 
   get hasSockets() {
-    return this.tokens.exist && typeof WebSocket === 'function';
+    return this.tokens.exist;
   }
 
   /** Returns the error of all requests from now on. */

@@ -44,9 +44,9 @@ export async function send(member, target, options) {
     // With `cache: 'no-store'`, Chromium would repeat the preflight for each request. A member's answers forbid caching anyway.
     return await fetch(urlOf(member) + target, { redirect: 'manual', ...options });
   } catch (error) {
-    if (options.signal?.aborted) throw new Error('it does not answer in time');
+    if (options.signal?.aborted) throw new Error('it does not answer in time', { cause: error });
     // A browser tells a page nothing about the cause.
-    if (isBrowser) throw new Error(`it cannot be reached, or it lacks --http-origins ${globalThis.origin}`);
+    if (isBrowser) throw new Error(`it cannot be reached, or it lacks --http-origins ${globalThis.origin}`, { cause: error });
     const cause = error instanceof Error && error.cause ? error.cause : error;
     const code = isObject(cause) ? String(cause.code) : '';
     throw new (['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN'].includes(code) ? NotSent : Error)(reasonOf(cause) || code);

@@ -48,7 +48,7 @@ class Followed {
 
   /**
    * @param {Question} question
-   * @param {(json: unknown) => unknown} convert
+   * @param {(answer: Message) => unknown} convert
    * @param {Observer<unknown>} observer
    */
   constructor(question, convert, observer) {
@@ -60,10 +60,10 @@ class Followed {
   /** @param {string} member */
   tellAnswer(member) {
     if (!this.answer) return;
-    const { error, result, index = 0 } = this.answer;
+    const { error, index = 0 } = this.answer;
     try {
       if (error !== undefined) throw errorOf(this.answer);
-      const value = this.convert(result);
+      const value = this.convert(this.answer);
       this.isCurrent = true;
       this.#problem = undefined;
       guarded(() => this.observer.onResult(value, { index, member }));
@@ -121,7 +121,7 @@ export class LiveGroup {
 
   /**
    * @param {Question} question
-   * @param {(json: unknown) => unknown} convert
+   * @param {(answer: Message) => unknown} convert
    * @param {Observer<unknown>} observer
    * @returns {LiveQuery}
    */

@@ -70,7 +70,7 @@ export class Queries {
   }
 
   /**
-   * Returns the first result that a member gives.
+   * Returns the first answer with a result that a member gives.
    * @param {() => Request} requestOf is called after the earlier calls, whose index a session must see
    * @param {QueryOptions} options
    */
@@ -140,7 +140,7 @@ export class Queries {
       });
       if (!answer) continue;
       cluster.see(answer.index);
-      return answer.result;
+      return answer;
     }
   }
 

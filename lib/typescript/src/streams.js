@@ -1,5 +1,4 @@
-// Live queries as server-sent events, with one connection for each. They need neither a token nor a WebSocket, which Node.js
-// has only from version 22.
+// Live queries as server-sent events, with one connection for each. Unlike the WebSocket, they need no token.
 /** @import { Message, OpenChannel, Question } from './types.js' */
 import { errorOf, isOfToken, Silent } from './errors.js';
 import { messageIn, post, readAnswer } from './http.js';

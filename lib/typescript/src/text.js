@@ -9,22 +9,12 @@ export function bytesIn(value) {
   if (typeof value !== 'object' || value === null || !('base64' in value) || Object.keys(value).length !== 1) return undefined;
   const { base64 } = value;
   if (typeof base64 !== 'string' || base64.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(base64)) return undefined;
-  return Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));
-}
-
-/** @param {Uint8Array} bytes */
-export function base64Of(bytes) {
-  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
+  return Uint8Array.fromBase64(base64);
 }
 
 /** @param {Uint8Array} bytes */
 export function textOf(bytes) {
   return Array.from(bytes, (byte) => String.fromCharCode(byte < 0x80 ? byte : 0xdc00 + byte)).join('');
-}
-
-/** @param {string} text */
-export function isUnicode(text) {
-  return !/\p{Surrogate}/u.test(text);
 }
 
 /**
@@ -36,7 +26,7 @@ export function bytesOf(text) {
   const encoder = new TextEncoder();
   return Uint8Array.from(text.split(/([\udc80-\udcff])/u).flatMap((part, position) => {
     if (position % 2 === 1) return [part.charCodeAt(0) - 0xdc00];
-    if (!isUnicode(part)) throw new TypeError('a string has half of a surrogate pair, which UTF-8 cannot hold');
+    if (!part.isWellFormed()) throw new TypeError('a string has half of a surrogate pair, which UTF-8 cannot hold');
     return [...encoder.encode(part)];
   }));
 }

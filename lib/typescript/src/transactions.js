@@ -3,20 +3,23 @@
 // Invariant: commit n of a transaction has the request id ID/n, and is sent only after the log has answered commit n - 1 with a
 // conflict. So at most one of them takes effect, and a rerun with the same id finds it.
 /** @import { CallOptions, RangeOptions, Rows, SqlValue } from './types.js' */
-import { checkStatement } from './arguments.js';
+import { checkKey, checkStatement } from './arguments.js';
+import { sqlRows, typedRows } from './declared.js';
 import { Conflict, FlotillaError, OutcomeUnknown, Rejected, Unavailable } from './errors.js';
-import { stringify } from './json.js';
-import { isObject, untyped } from './values.js';
-import { wait } from './waiting.js';
+import { kindOf, stringify } from './json.js';
+import { decodeResult, encodeResult } from './repeatable.js';
+import { isObject } from './values.js';
+import { onAbort, wait } from './waiting.js';
 
 const conflictsMax = 50;
+const unaskedLengthMax = 8192;
 
 /**
  * @typedef {object} Requests
  * @property {(body: string, limits: CallOptions) => Promise<unknown>} read
  * @property {(body: string, requestId: string, limits: CallOptions) => Promise<unknown>} commit
  */
-/** @typedef {{ rows: unknown[], basis: string, index: number }} Found */
+/** @typedef {{ rows: Parameters<typeof typedRows>[0], basis: string, index: number }} Found */
 
 /**
  * @param {unknown} failure
@@ -24,6 +27,10 @@ const conflictsMax = 50;
  */
 function isConflict(failure) {
   return failure instanceof Rejected && failure.name === 'transaction_conflict';
+}
+
+function timedOut() {
+  return new Unavailable('the transaction has not ended within its timeout, and has had no effect', 'timeout');
 }
 
 /** @typedef {{ getStore(): Attempt | undefined, run<T>(attempt: Attempt | undefined, work: () => T): T }} Storage */
@@ -118,13 +125,14 @@ class Attempt {
     return read;
   }
 
-  /** @param {object} fields */
+  /** @param {{ table: string, key: unknown, value?: unknown, remove?: true }} fields */
   write(fields) {
     this.#checkRunning();
     try {
-      if (Object.values(fields).some((one) => one === undefined || one instanceof Promise)) {
+      if (Object.values(fields).some((one) => one === undefined || kindOf(one) === 'Promise')) {
         throw new TypeError('a key or a row cannot be undefined or a promise');
       }
+      checkKey(fields.key);
       this.writes.push(stringify(fields));
     } catch (reason) {
       this.refusal ??= { reason };
@@ -137,7 +145,7 @@ class Attempt {
    * @param {unknown} result
    */
   checkComplete(result) {
-    if (Object.prototype.toString.call(result).endsWith('Generator]')) {
+    if (kindOf(result).endsWith('Generator')) {
       throw new TypeError('a transaction must end when its function returns, so that cannot be a generator');
     }
     if (this.#unfinished > 0 || this.#given.some((read) => !read.isAwaited)) {
@@ -181,8 +189,8 @@ export class Transaction {
    */
   getMany(table, keys) {
     return this.#attempt.give(async () => {
-      const { rows } = await this.#attempt.read({ table, keys });
-      return rows.map((row) => isObject(row) ? /** @type {Row} */ (untyped(row.value)) : undefined);
+      checkKey(keys);
+      return typedRows((await this.#attempt.read({ table, keys })).rows).map((row) => /** @type {Row | undefined} */ (row?.value));
     });
   }
 
@@ -194,9 +202,9 @@ export class Transaction {
    */
   rows(table, range = {}) {
     return this.#attempt.give(async () => {
-      // Without its key, the read would select all rows.
-      if (!isObject(range) || ('key' in range && range.key === undefined)) throw new TypeError('a range is an object whose `key` is not undefined');
-      return /** @type {{ key: Key, value: Row }[]} */ (untyped((await this.#attempt.read({ ...range, table })).rows));
+      if (!isObject(range)) throw new TypeError('a range is an object such as { key, index }');
+      for (const name of ['key', 'from', 'to']) if (name in range) checkKey(range[name]);
+      return /** @type {{ key: Key, value: Row }[]} */ (typedRows((await this.#attempt.read({ ...range, table })).rows));
     });
   }
 
@@ -209,8 +217,7 @@ export class Transaction {
   sql(statement, args = []) {
     return this.#attempt.give(async () => {
       checkStatement(statement, args);
-      const { columns, types, rows } = /** @type {Required<Rows>} */ (untyped(await this.#attempt.read({ sql: statement, args })));
-      return { columns, types, rows };
+      return sqlRows(await this.#attempt.read({ sql: statement, args }));
     });
   }
 
@@ -246,6 +253,7 @@ export class Transacting {
    * @param {object} options
    * @param {string} options.requestId
    * @param {boolean} options.isRepeatable the caller has chosen the id, and may have used it before
+   * @param {string | undefined} options.compared see comparedFields()
    * @param {number} options.timeoutMs
    * @param {AbortSignal | undefined} options.signal
    */
@@ -284,8 +292,27 @@ export class Transacting {
 
   #limits() {
     const timeoutMs = this.#deadline - performance.now();
-    if (timeoutMs <= 0) throw new Unavailable('the transaction has not ended within its timeout, and has had no effect', 'timeout');
+    if (timeoutMs <= 0) throw timedOut();
     return { timeoutMs, signal: this.#options.signal };
+  }
+
+  /**
+   * Returns how the function has ended. It throws if the deadline or the signal comes first, and leaves the function to itself.
+   * @param {Promise<unknown>} running
+   * @returns {Promise<PromiseSettledResult<unknown>>}
+   */
+  #awaitInTime(running) {
+    const { signal } = this.#options;
+    return new Promise((resolve, reject) => {
+      // A read that runs out of time has the better message, so it gets a moment to report that.
+      const timer = setTimeout(() => reject(timedOut()), this.#deadline - performance.now() + 20);
+      const forget = onAbort(signal, () => { clearTimeout(timer); reject(signal?.reason); });
+      void Promise.allSettled([running]).then(([ending]) => {
+        clearTimeout(timer);
+        forget();
+        resolve(ending);
+      });
+    });
   }
 
   /**
@@ -295,17 +322,23 @@ export class Transacting {
   async #attempt(run) {
     // A read may open the socket, whose callbacks must not count as a part of the function.
     const attempt = new Attempt((body) => running().run(undefined, () => this.#requests.read(body, this.#limits())));
-    const { isRepeatable } = this.#options;
-    let result, sent, failure;
+    const { isRepeatable, compared } = this.#options;
+    const ended = running().run(attempt, async () => {
+      const returned = await run(new Transaction(attempt));
+      attempt.checkComplete(returned);
+      return returned;
+    });
+    const ending = await this.#awaitInTime(ended).finally(() => { attempt.hasEnded = true; });
+    const result = ending.status === 'fulfilled' ? ending.value : undefined;
+    let failure = ending.status === 'rejected' ? { reason: ending.reason } : undefined;
+    let sent = null;
     try {
-      result = await running().run(attempt, () => run(new Transaction(attempt)));
-      attempt.checkComplete(result);
-      // In an array, so that undefined stays distinct from null.
-      if (attempt.writes.length > 0 || isRepeatable) sent = stringify(result === undefined ? [] : [result]);
+      if (compared !== undefined && !failure) sent = encodeResult(result);
     } catch (reason) {
-      failure = { reason };
+      // Without the caller's id, only a repetition after OutcomeUnknown needs the result, so it must not block the commit.
+      if (isRepeatable) failure = { reason };
     }
-    attempt.hasEnded = true;
+    if (!isRepeatable && sent !== null && sent.length > unaskedLengthMax) sent = null;
     await attempt.reads;
     if (attempt.failure) {
       const { reason } = failure = attempt.failure;
@@ -314,32 +347,32 @@ export class Transacting {
       if (!(reason instanceof FlotillaError) || ![400, 422].includes(reason.status)) throw reason;
     }
     if (!failure) {
-      if (sent === undefined) return { result };
-      const ending = await this.#commit(attempt, `"writes":[${attempt.writes.join()}],"result":${sent}`);
-      return 'result' in ending && stringify(ending.result === undefined ? [] : [ending.result]) === sent ? { result } : ending;
+      if (attempt.writes.length === 0 && !isRepeatable) return { result };
+      const committed = await this.#commit(attempt, `"writes":[${attempt.writes.join()}],"result":${JSON.stringify(sent)}`);
+      if ('conflict' in committed) return committed;
+      return { result: committed.stored === sent ? result : decodeResult(committed.stored) };
     }
     if (!isRepeatable) throw failure.reason;
     // The function may have failed because an earlier call has committed. This then returns that call's result.
     const { reason } = failure;
-    const message = String(reason).slice(0, 900).replace(/\p{Surrogate}/gu, '?');
-    return this.#commit(attempt, `"error":${stringify(message)}`).catch((error) => {
+    const message = String(reason).slice(0, 900).toWellFormed();
+    const committed = await this.#commit(attempt, `"error":${stringify(message)}`).catch((error) => {
       throw error instanceof FlotillaError && error.message.endsWith(message) ? reason : error;
     });
+    return 'conflict' in committed ? committed : { result: decodeResult(committed.stored) };
   }
 
   /**
    * @param {Attempt} attempt
    * @param {string} fields
-   * @returns {Promise<{ result: unknown } | { conflict: Rejected }>}
+   * @returns {Promise<{ stored: unknown } | { conflict: Rejected }>}
    */
   async #commit(attempt, fields) {
-    const { requestId } = this.#options;
-    // The name of a function would be no stable label, because bundlers change it.
-    const body = `{"basis":"${attempt.basis}","label":"in JavaScript",${fields}}`;
+    const { requestId, compared = '"name":"","args":[]' } = this.#options;
+    const body = `{"basis":"${attempt.basis}",${compared},${fields}}`;
     for (;;) {
       try {
-        const stored = await this.#requests.commit(body, `${requestId}/${++this.#commits}`, this.#limits());
-        return { result: /** @type {unknown[]} */ (untyped(stored))[0] };
+        return { stored: await this.#requests.commit(body, `${requestId}/${++this.#commits}`, this.#limits()) };
       } catch (failure) {
         if (failure instanceof OutcomeUnknown) throw new OutcomeUnknown(requestId, failure.cause);
         if (!isConflict(failure)) throw failure;

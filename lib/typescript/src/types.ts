@@ -22,6 +22,13 @@ export interface CallOptions {
   signal?: AbortSignal | undefined;
 }
 
+export interface TransactionOptions<Args extends readonly unknown[]> extends CallOptions {
+  /** With a `requestId`, both are required. A member refuses a call that has the id of a successful one, but differs in these. */
+  name?: string;
+  /** The function gets them after the transaction. */
+  args?: Args;
+}
+
 export interface QueryOptions {
   /** The default is `linearizable`. `session` needs no leader, and sees all that this client has written or seen. */
   consistency?: 'linearizable' | 'session' | 'local';
@@ -55,7 +62,7 @@ export interface LiveQuery {
   stop(): void;
 }
 
-/** An integer is a bigint if a number could not hold it. */
+/** A column of the type "integer" has bigints. */
 export type SqlValue = null | number | bigint | string | Uint8Array;
 export interface Rows {
   columns: string[];
@@ -82,11 +89,10 @@ export type Untyped = Record<keyof Functions, Record<string, { args: object; res
 
 /** Has the shapes of all results. */
 export interface Api<F extends Functions = Functions> {
-  isReadable: boolean;
   commands: Record<string, Shape>;
   queries: Record<string, Shape>;
   named: Record<string, Shape>;
-  /** The shapes of those arguments that may contain a time, a duration, a blob or a patch. */
+  /** The shapes of those arguments that may contain a blob. */
   args: Record<keyof Functions, Record<string, Shape>>;
   /** Is never set, and only carries the types. */
   functions?: F;
@@ -103,6 +109,7 @@ export interface Message {
   id?: number;
   index?: number;
   result?: unknown;
+  type?: string;
   error?: unknown;
   code?: string;
   status?: number;

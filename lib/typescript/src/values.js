@@ -1,9 +1,9 @@
-// Turns the JSON of a result into the value that its generated type promises.
+// Turns the JSON of a result into the value that its declared type promises.
 /** @import { Shape } from './types.js' */
-import { bytesIn, bytesOf, textOf } from './text.js';
+import { bytesIn, textOf } from './text.js';
 
 /** Stands for a model::Patch that is absent, because typed() returns undefined for a mismatch. */
-export const absent = Symbol('absent');
+const absent = Symbol('absent');
 
 /**
  * @param {unknown} value
@@ -45,10 +45,8 @@ const scalars = {
     const bytes = bytesIn(json);
     return bytes ? textOf(bytes) : scalars.string(json);
   },
-  blob: (json) => typeof json === 'string' ? bytesOf(json) : bytesIn(json),
+  blob: bytesIn,
   float(json) {
-    const bytes = bytesIn(json);
-    if (bytes?.length === 8) return new DataView(bytes.buffer).getFloat64(0);
     const isNumber = typeof json === 'string' ? /^(NaN|-?Infinity)$/.test(json) : ['number', 'bigint'].includes(typeof json);
     return isNumber ? Number(json) : undefined;
   },
@@ -59,17 +57,7 @@ function ifComplete(parts) {
   const values = Object.values(parts);
   if (values.includes(undefined)) return undefined;
   if (!values.includes(absent)) return parts;
-  if (Array.isArray(parts)) return parts.map((part) => part === absent ? undefined : part);
   return Object.fromEntries(Object.entries(parts).filter(([, part]) => part !== absent));
-}
-
-/**
- * Whether this is a map with blobs as keys. It is always a list of pairs, although a member sends an object if the keys are UTF-8.
- * @param {Shape} shape
- */
-export function hasBlobKeys(shape) {
-  return typeof shape === 'object' && 'list' in shape && typeof shape.list === 'object' && 'tuple' in shape.list &&
-    shape.list.tuple[0] === 'blob';
 }
 
 /**
@@ -85,8 +73,7 @@ export function typed(json, shape, named) {
   if ('names' in shape) return scalars.string(json);
   if ('is' in shape) return json === shape.is ? json : undefined;
   if ('anyOf' in shape) return shape.anyOf.map((one) => typed(json, one, named)).find((value) => value !== undefined);
-  if ('patch' in shape) return json === null ? absent : Array.isArray(json) ? typed(json[0], shape.patch, named) : undefined;
-  if (isObject(json) && hasBlobKeys(shape)) return typed(Object.entries(json), shape, named);
+  if ('patch' in shape) return json === undefined ? absent : typed(json, shape.patch, named);
   if (Array.isArray(json)) {
     if ('list' in shape) return ifComplete(json.map((item) => typed(item, shape.list, named)));
     if (!('tuple' in shape) || json.length !== shape.tuple.length) return undefined;

@@ -5,7 +5,11 @@
 #include "base/printable.hpp"
 #include "cli/common/report.hpp"
 #include "commands/command_label.hpp"
+#include "commands/declarations.hpp"
 #include "flotilla/call_json.hpp"
+#include "flotilla/detail/declaration.hpp"
+#include "flotilla/detail/type_tree.hpp"
+#include "flotilla/encoding.hpp"
 
 namespace flotilla::cli {
 
@@ -33,15 +37,46 @@ std::string without_controls(std::string_view text) {
   return safe;
 }
 
-bool is_typed(const Commands& commands, std::string_view label) {
+model::Function function_of(const Commands& commands, std::string_view label) {
   const auto [name, version] = parse_label(label);
   const auto found = commands.all().find(name);
-  return found != commands.all().end() && found->second.contains(version) && found->second.at(version).types;
+  const bool is_known = found != commands.all().end() && found->second.contains(version);
+  return model::Function::of({std::string(name), is_known ? found->second.at(version).types : std::nullopt});
 }
 
-std::string value_text(std::string_view bytes, bool typed, std::size_t bytes_max) {
-  if (!typed) return in_quotes(bytes, bytes_max);
-  return cut_json(text_or_escaped(json_result(Bytes(bytes), true)), bytes_max, bytes.size());
+namespace {
+
+std::optional<std::string> json_of(std::string_view meaning, std::string_view value) {
+  const std::optional<detail::TypeTree> type = detail::TypeTree::parse(meaning);
+  return type ? detail::json_of_value(*type, value) : std::nullopt;
+}
+
+/// An entry may be older than the types of this program. A value that does not fit them is shown as it is encoded.
+std::string value_text(std::string_view meaning, std::string_view bytes, std::size_t bytes_max) {
+  const std::optional<std::string> json = json_of(meaning, bytes);
+  return cut_json(text_or_escaped(json ? *json : json_result(Bytes(bytes), true)), bytes_max, bytes.size());
+}
+
+std::optional<std::string> row_json(const detail::TableDeclaration& table, std::string_view row) {
+  const std::uint32_t tag = detail::take_tag(row);
+  for (const detail::FormatDeclaration& format : table.formats) {
+    if (detail::tag_of_layout(format.layout) == tag && format.row_type != "bytes")
+      return json_of(format.row_meaning.empty() ? format.row_type : format.row_meaning, row);
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::string argument_text(const model::Function& function, std::size_t position, std::string_view bytes,
+                          std::size_t bytes_max) {
+  if (!function.is_typed) return in_quotes(bytes, bytes_max);
+  const std::vector<std::string>& types = function.noted_parameters();
+  return value_text(position < types.size() ? types[position] : "", bytes, bytes_max);
+}
+
+std::string result_text(const model::Function& function, std::string_view bytes, std::size_t bytes_max) {
+  return function.is_typed ? value_text(function.noted_result(), bytes, bytes_max) : in_quotes(bytes, bytes_max);
 }
 
 std::string cut_json(const std::string& json, std::size_t bytes_max, std::size_t value_bytes) {
@@ -65,6 +100,26 @@ std::string write_text(Write::Operation operation, std::string_view table, std::
     case Write::Operation::cancel: return fmt::format("cancel the timer {}", print(key));
   }
   return {};
+}
+
+std::string write_text(const Commands& commands, const Write& write, std::size_t bytes_max) {
+  const auto& tables = detail::Declarations::of(commands).tables;
+  const auto found = tables.find(write.table);
+  const bool puts = write.operation == Write::Operation::put;
+  std::optional<std::string> key;
+  if (found != tables.end() && (puts || write.operation == Write::Operation::remove)) {
+    const detail::TableDeclaration& table = *found->second;
+    const auto type = detail::TypeTree::parse(table.key_meaning.empty() ? table.key_type : table.key_meaning);
+    const auto value = type ? type->value_of_key(write.key) : std::nullopt;
+    if (type && value) key = detail::json_of_value(*type, *value);
+  }
+  if (!key) return write_text(write.operation, write.table, write.key, write.value, bytes_max);
+  const std::string shown_key = cut_json(without_controls(*key), bytes_max, write.key.size());
+  if (!puts) return fmt::format("{}: remove {}", in_quotes(write.table, bytes_max), shown_key);
+  const std::optional<std::string> row = row_json(*found->second, write.value);
+  return fmt::format(
+      "{}: put {} = {}", in_quotes(write.table, bytes_max), shown_key,
+      row ? cut_json(without_controls(*row), bytes_max, write.value.size()) : in_quotes(write.value, bytes_max));
 }
 
 }  // namespace flotilla::cli

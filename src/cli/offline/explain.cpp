@@ -51,14 +51,14 @@ std::string_view text_of(CommandEffect::Run run) {
   return {};
 }
 
-void add_effect(Lines& lines, const Explanation& explained, bool typed, std::size_t bytes_max) {
+void add_effect(Lines& lines, const Explanation& explained, const Commands& commands, std::size_t bytes_max) {
   const CommandEffect& effect = *explained.effect;
   const bool timer_is_gone = explained.timer && effect.run == CommandEffect::Run::repeated_request;
   lines.add(
       "effect", "{}",
       timer_is_gone ? "it did not run, because the timer had been cancelled or had already run" : text_of(effect.run));
   if (effect.result) {
-    lines.add("result", "{}", value_text(*effect.result, typed, bytes_max));
+    lines.add("result", "{}", result_text(function_of(commands, explained.command), *effect.result, bytes_max));
   } else {
     lines.add("error", "{}", in_quotes(effect.result.error().message(), bytes_max));
   }
@@ -67,24 +67,23 @@ void add_effect(Lines& lines, const Explanation& explained, bool typed, std::siz
   if (effect.writes.empty()) lines.add("writes", "none");
   for (const Write& write : effect.writes) {
     lines.add(&write == &effect.writes.front() && !undone ? "writes" : "", "{}",
-              write_text(write.operation, write.table, write.key, write.value, bytes_max));
+              write_text(commands, write, bytes_max));
   }
 }
 
-void add_command(Lines& lines, const Explanation& explained, bool typed, std::size_t bytes_max) {
+void add_command(Lines& lines, const Explanation& explained, const Commands& commands, std::size_t bytes_max) {
   lines.add("command", "{}", explained.command);
   const std::vector<std::string_view> args(explained.args.begin(), explained.args.end());
   const auto step = state::step_entry_text(state::earlier::successor_of(explained.command), args);
   if (step) lines.add("step", "{}", printable(*step));
-  for (const Bytes& argument : explained.args) {
-    if (step) break;
-    lines.add(&argument == &explained.args.front() ? "arguments" : "", "{}", value_text(argument, typed, bytes_max));
-  }
+  const model::Function function = function_of(commands, explained.command);
+  for (std::size_t at = 0; !step && at < args.size(); ++at)
+    lines.add(at == 0 ? "arguments" : "", "{}", argument_text(function, at, args[at], bytes_max));
   if (!explained.request_id.empty() && explained.timer)
     lines.add("timer", "{}", in_quotes(explained.request_id, bytes_max));
   if (!explained.request_id.empty() && !explained.timer)
     lines.add("request id", "{}", in_quotes(explained.request_id, bytes_max));
-  if (explained.effect) add_effect(lines, explained, typed, bytes_max);
+  if (explained.effect) add_effect(lines, explained, commands, bytes_max);
 }
 
 /// Adds the name of the token with which a command was called, if there is one.
@@ -126,7 +125,7 @@ int run_explain(const ExplainWords& words, const Commands& commands) {
   switch (explained->kind) {
     case Explanation::Kind::command:
       if (const auto added = add_caller(lines, words.directory, explained->index); !added) return refuse(added.error());
-      add_command(lines, *explained, is_typed(commands, explained->command), bytes_max);
+      add_command(lines, *explained, commands, bytes_max);
       break;
     case Explanation::Kind::configuration: lines.add("kind", "a change of the members, which are now:"); break;
     case Explanation::Kind::session:

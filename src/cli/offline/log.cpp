@@ -59,15 +59,15 @@ std::string line_with(const raft::Entry& entry, std::string_view caller, std::st
 }
 
 std::string line_of(const raft::Entry& entry, std::string_view caller, std::string_view name,
-                    std::span<const std::string_view> args, bool typed = false) {
+                    std::span<const std::string_view> args, const model::Function& function = {}) {
   std::string arguments;
-  for (const std::string_view argument : args) {
+  for (std::size_t at = 0; at < args.size(); ++at) {
     if (!arguments.empty()) arguments += ", ";
     if (arguments.size() > line_bytes_max) {
       arguments += "...";
       break;
     }
-    arguments += value_text(argument, typed, argument_bytes_max);
+    arguments += argument_text(function, at, args[at], argument_bytes_max);
   }
   return line_with(entry, caller, fmt::format("{}({})", name, arguments));
 }
@@ -81,7 +81,7 @@ std::string lines_of(const raft::Entry& entry, const state::CommandPayload& comm
   if (const auto step = state::step_entry_text(state::earlier::successor_of(command.name), command.args))
     return all ? line_with(entry, caller, fmt::format("{}: {}", label, printable(*step))) : "";
   const auto redis = decode_redis_entry(command.name, command.args);
-  if (!redis) return all ? line_of(entry, caller, label, command.args, is_typed(commands, label)) : "";
+  if (!redis) return all ? line_of(entry, caller, label, command.args, function_of(commands, label)) : "";
   std::string lines;
   std::string_view database = redis->database;
   for (const RedisEntry::Command& one : redis->commands) {

@@ -17,7 +17,6 @@
 #include "cli/online/calls.hpp"
 #include "cli/online/row_change.hpp"
 #include "cli/online/typed_rows.hpp"
-#include "encoding/function_json.hpp"
 #include "flotilla/call_json.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "flotilla/detail/declaration.hpp"
@@ -73,7 +72,6 @@ struct DataWords {
   bool json = false;
   bool raw = false;
   bool typed = false;
-  bool readable = false;
   std::optional<KeyType> key_type;
 
   Consistency consistency() const { return local ? Consistency::local : Consistency::linearizable; }
@@ -112,14 +110,6 @@ Result<Client> client_for(const DataWords& words) {
   return connect(words.connection, words.local);
 }
 
-void print_result(const DataWords& words, const Bytes& result, bool is_typed) {
-  if (is_typed && !words.raw && !result.empty()) {
-    print(stdout, without_controls(json_result(result, true)) + "\n");
-  } else if (!result.empty() || words.json) {
-    print_value(words, result);
-  }
-}
-
 int run_call(const DataWords& words) {
   auto client = client_for(words);
   if (!client) return refuse(client.error());
@@ -132,12 +122,10 @@ int run_call(const DataWords& words) {
   if (!arguments) return refuse(arguments.error());
   const auto result = run_command(*client, words, words.key, *arguments);
   if (!result) return refuse(with_known_names(result.error(), *functions, words.key, false));
-  if (!words.typed && !words.readable) {
-    print_result(words, words.raw ? *result : encoding::result_with_own_texts(command.result_meaning, *result),
-                 command.is_typed);
-    return Exit::done;
-  }
-  const auto shown = (words.readable ? model::result_as_readable_json : model::result_as_json)(command, *result);
+  const bool has_json = command.is_typed || command.answers_yes_or_no();
+  if (!words.json && result->empty()) return Exit::done;
+  if (words.raw || !has_json) return print_value(words, *result), Exit::done;
+  const auto shown = model::result_as_json(command, *result);
   if (!shown)
     return refuse(Error(Errc::already_applied, "the command has taken effect, but " + shown.error().message()));
   print(stdout, without_controls(*shown) + "\n");
@@ -149,7 +137,7 @@ Result<std::optional<model::RecordedTable>> types_of(const DataWords& words, Cli
   if (words.key_type || words.typed || words.table.empty()) return std::nullopt;
   const auto tables = model::recorded_tables(client, words.table, words.consistency());
   if (!tables) return fail(tables.error());
-  return tables->empty() ? std::nullopt : std::optional(tables->front().readable(words.readable));
+  return tables->empty() ? std::nullopt : std::optional(tables->front());
 }
 
 int missing(const DataWords& words, bool is_recorded = false) {
@@ -343,7 +331,6 @@ void add_data(Program& program) {
         .add_option_function<std::string>("--key-type", set_type,
                                           "the parts of a key from encode_key(): string, i8 to i64, or u8 to u64")
         ->option_text("TYPE,...");
-    part.verb.add_flag("--readable", part.words.readable, readable_help);
     return part.verb.add_flag("--typed", part.words.typed, "print values from encode_value() as JSON");
   };
   const auto add_key = [](const Part& part) {
@@ -366,9 +353,6 @@ void add_data(Program& program) {
   const Part call = add_writer("call", "run a command, and print its result", run_call);
   add_name_and_arguments(call.verb, "command", true, call.words.key, call.words.arguments);
   add_output(call);
-  call.verb.add_flag("--readable", call.words.readable, readable_help)->excludes("--raw");
-  call.verb.add_flag("--typed", call.words.typed, "print the result as JSON with the names of its fields")
-      ->excludes("--raw");
 
   const Part get = add("get", "print the value of a key", run_get);
   add_key(get);

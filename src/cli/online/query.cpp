@@ -42,7 +42,6 @@ struct QueryArguments {
   bool local = false;
   bool watch = false;
   bool json = false;
-  bool readable = false;
 };
 
 int list_queries(const std::vector<model::Function>& queries) {
@@ -60,9 +59,7 @@ int list_queries(const std::vector<model::Function>& queries) {
 }
 
 int print_answer(const QueryArguments& args, const model::Function& query, const Result<model::Answer<>>& answer) {
-  const Result<std::string> shown =
-      answer ? (args.readable ? model::result_as_readable_json : model::result_as_json)(query, answer->value)
-             : fail(answer.error());
+  const Result<std::string> shown = answer ? model::result_as_json(query, answer->value) : fail(answer.error());
   if (!shown) return refuse(shown.error());
   const std::string line =
       args.json ? fmt::format(R"({{"result":{},"index":{}}})", *shown, answer->index.value) : *shown;
@@ -118,7 +115,6 @@ void add_query(Program& program) {
   add_name_and_arguments(subcommand, "query", false, args.name, args.arguments);
   subcommand.add_flag("--local", args.local,
                       "read what the member knows, which may be old. This works without a majority");
-  subcommand.add_flag("--readable", args.readable, readable_help);
   subcommand.add_flag("--watch", args.watch, "print the result again whenever it changes");
   subcommand.add_flag("--json", args.json,
                       "print an object with the result, and the index of the last log entry that it includes");

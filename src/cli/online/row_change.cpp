@@ -31,10 +31,10 @@ Result<Bytes> key_for_correction(const model::RecordedTable& table, const std::s
   auto key = range->is_one_row ? table.key_type().value_of_key(range->low) : std::nullopt;
   // A key that is to be stored is checked against its type, unless it has a raw "stored:" number. A key that is to be
   // removed is not checked, so that a row with an invalid key can be removed.
-  const auto checked = key && is_stored && text.find(encoding::stored_prefix) == std::string::npos
-                           ? encoding::encode_word(table.key_type(), table.json(range->low, std::nullopt).key,
-                                                   {.subject = "the key", .needs_names = true})
-                           : Bytes();
+  const auto checked =
+      key && is_stored && text.find(encoding::stored_prefix) == std::string::npos
+          ? encoding::encode_word(table.key_type(), table.json(range->low, std::nullopt).key, {.subject = "the key"})
+          : Bytes();
   if (!checked) return fail(checked.error());
   if (key) return std::move(*key);
   return fail(Errc::invalid_argument, "the key lacks parts. `flotilla ls` lists the rows that begin with these");
@@ -42,7 +42,7 @@ Result<Bytes> key_for_correction(const model::RecordedTable& table, const std::s
 
 Result<Bytes> row_for_correction(const model::RecordedTable& table, const std::string& text) {
   if (table.has_text_rows()) return text;
-  return encoding::encode_word(table.row_type(), text, {.subject = "the row", .needs_names = true})
+  return encoding::encode_word(table.row_type(), text, {.subject = "the row", .sender = encoding::Sender::operator_})
       .map([&](const Bytes& row) { return table.tagged(row); });
 }
 

@@ -10,8 +10,6 @@
 
 namespace flotilla::cli {
 
-inline constexpr auto readable_help = "print the names of enumerators, and dates and times in ISO 8601";
-
 /// Returns the range of rows that the argument PREFIX selects. If the keys are texts, PREFIX is the beginning of such a
 /// text.
 Result<model::StoredRange> select_by_prefix(const model::RecordedTable& table, const std::optional<std::string>& prefix,

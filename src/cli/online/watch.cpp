@@ -29,7 +29,6 @@ struct WatchWords {
   std::string table;
   std::string prefix;
   bool json = false;
-  bool readable = false;
 };
 
 std::string_view name_of(Write::Operation operation) {
@@ -82,12 +81,12 @@ class TypedChanges {
   /// If a row does not fit, a step may have changed the layout, so this reads the stored schema again. That needs another
   /// client, because a handler cannot wait for its own.
   model::JsonRow json_of(model::RecordedTable& table, std::string_view key, std::optional<std::string_view> row) const {
-    model::JsonRow shown = table.readable(words_.readable).json(key, row);
+    model::JsonRow shown = table.json(key, row);
     if (shown.error.empty()) return shown;
     auto client = connect(words_.connection);
     const auto newer = client ? model::recorded_tables(*client, table.name()) : fail(client.error());
     if (newer && !newer->empty() && newer->front().json(key, row).error.empty()) table = newer->front();
-    return table.readable(words_.readable).json(key, row);
+    return table.json(key, row);
   }
 
   const WatchWords& words_;
@@ -126,7 +125,6 @@ void add_watch(Program& program) {
   verb.add_option("TABLE", words.table, "only this table");
   verb.add_option("PREFIX", words.prefix, "only keys that begin with this");
   add_connection(verb, words.connection);
-  verb.add_flag("--readable", words.readable, readable_help);
   verb.add_flag("--json", words.json, "print one JSON object per line: index, operation, table, key, value");
 }
 

@@ -45,7 +45,6 @@ struct ExportArguments {
   std::optional<RowFormat> format;
   std::string null;
   bool all = false;
-  bool readable = false;
   bool is_sqlite = false;
   std::optional<std::string> statement = {};
   std::vector<std::string> parameters = {};
@@ -87,13 +86,12 @@ class RowExport {
   void begin_table(std::string_view table) {
     table_ = table;
     const model::RecordedTable* const recorded = kinds_.find(table);
-    const detail::rows::Writing how{
-        args_.format.value_or(RowFormat::json_lines),
-        recorded == nullptr ? std::nullopt : std::optional(recorded->readable(args_.readable)),
-        args_.all ? table_ : "",
-        kinds_.has_duplicates(table),
-        args_.null,
-        remark_on_rows};
+    const detail::rows::Writing how{args_.format.value_or(RowFormat::json_lines),
+                                    recorded == nullptr ? std::nullopt : std::optional(*recorded),
+                                    args_.all ? table_ : "",
+                                    kinds_.has_duplicates(table),
+                                    args_.null,
+                                    remark_on_rows};
     writer_ = args_.all && is_left_out(table) ? nullptr : begin_writing(how, text_);
   }
 
@@ -327,8 +325,6 @@ void add_export(Program& program) {
       "jsonl, csv (for spreadsheets), plain-csv (for databases), exact-csv or sqlite. Default: csv if FILE ends in "
       ".csv, sqlite if it ends in .sqlite, and else jsonl",
       &args.is_sqlite);
-  subcommand.add_flag("--readable", args.readable,
-                      "write the names of enumerators, and ISO 8601, as plain-csv always does");
   subcommand.add_option("--null", args.null, "what plain-csv has for no value. Default: an empty cell")
       ->option_text("TEXT");
   add_connection(subcommand, args.connection);

@@ -222,7 +222,12 @@ std::vector<CLI::Option*> add_reading_options(CLI::App& subcommand, detail::rows
       per_column("--decimal", how.decimals, {".", ","}, "the decimal mark, if numbers such as 1,234 leave it open"),
       per_column("--time-unit", how.time_units, {"s", "ms", "us", "ns", "stored"},
                  "what the numbers for dates, times and durations count"),
-      names("--hex", how.hex_columns, "these columns have bytes as hexadecimal digits, as PostgreSQL's bytea does"),
+      names("--hex", how.hex_columns,
+            "these columns have bytes as hexadecimal digits, such as \\xff00, 0xff00 or ff00"),
+      subcommand.add_flag("--stored-numbers", how.has_stored_numbers,
+                          "numbers for enumerators, dates, times and durations are the stored ones, as in exports "
+                          "before 2.0"),
+      names("--literal", how.literal_columns, "cells such as NULL, \\x00 or 12.00 in these columns mean what they say"),
       names("--minor-units", how.minor_unit_columns,
             "these columns count the smallest unit of a decimal, such as cents"),
       subcommand.add_option("--dates", how.dates, "the order in dates such as 01/02/2026")

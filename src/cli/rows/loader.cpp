@@ -47,9 +47,8 @@ tl::unexpected<Error> RowLoader::at_line(std::uint64_t line, std::string_view wh
 
 tl::unexpected<Error> RowLoader::duplicate_key_error(const Pending& row) const {
   const model::RecordedTable* const recorded = row.target->recorded;
-  const std::string key = recorded != nullptr
-                              ? json_of_value(recorded->key_type(), row.key, detail::JsonStyle::readable).value_or("")
-                              : in_quotes(row.key);
+  const std::string key =
+      recorded != nullptr ? json_of_value(recorded->key_type(), row.key).value_or("") : in_quotes(row.key);
   if (row.has_condition) {
     return at_line(
         row.after.line,

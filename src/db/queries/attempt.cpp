@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <xxhash.h>
 
 #include "base/printable.hpp"
 #include "encoding/error_text.hpp"
@@ -31,7 +32,7 @@ constexpr std::size_t transaction_result_bytes_max = 64 << 10;  // what a reques
 constexpr std::size_t visited_pairs_max = 250'000;
 /// For the label, the request id, the caller and the header of the entry.
 constexpr std::size_t entry_reserve_bytes = 2048;
-constexpr std::size_t label_bytes_max = 1024;
+constexpr std::size_t shown_name_bytes_max = 200;
 
 Error too_many_reads(std::string_view table) {
   return {
@@ -273,8 +274,12 @@ bool Attempt::has_writes() const noexcept {
   return !parts_->writes.empty();
 }
 
-Commit Attempt::commit(std::string_view label) const {
-  return state::commit_call(label.substr(0, label_bytes_max), parts_->checks, parts_->writes, parts_->ending);
+Commit Attempt::commit(std::string_view name, std::string_view arguments) const {
+  const Bytes whole = encode_value(name).append(arguments);
+  const XXH128_hash_t hash = XXH3_128bits(whole.data(), whole.size());
+  const std::string label =
+      fmt::format("{} {:016x}{:016x}", name.substr(0, shown_name_bytes_max), hash.high64, hash.low64);
+  return state::commit_call(label, parts_->checks, parts_->writes, parts_->ending);
 }
 
 void refuse_until_migrated(std::string_view table) {

@@ -33,12 +33,6 @@ bool is_linearizable(const model::QueryOptions& options) {
   return options.consistency == Consistency::linearizable;
 }
 
-model::Function function_of(const std::string& name, const std::optional<CommandTypes>& types) {
-  // An application may have filled in CommandTypes itself, without the names of fields.
-  if (!types || types->parameter_types.size() != types->parameters.size()) return {name};
-  return model::Function::of(name, *types);
-}
-
 CallOptions call_until(Queries::Clock::time_point deadline) {
   return {.timeout = std::chrono::ceil<std::chrono::milliseconds>(deadline - Queries::Clock::now())};
 }
@@ -263,11 +257,11 @@ Result<model::Functions> Queries::describe(const model::Caller& caller) {
   all.entry_bytes_max = db_.options().entry_bytes_max;
   for (const CommandInfo& command : db_.commands()) {
     if (!txn || detail::Callers::admit(caller, *txn, db_.declarations(), command.name, {}))
-      all.commands.push_back(function_of(command.name, command.types));
+      all.commands.push_back(model::Function::of(command));
   }
   for (const auto& [name, query] : db_.declarations().queries) {
     if (!name.starts_with("__") && (!txn || admit(*txn, name, caller)))
-      all.queries.push_back(function_of(name, query->types));
+      all.queries.push_back(model::Function::of({name, query->types}));
   }
   return all;
 }

@@ -45,8 +45,9 @@ class Transacting {
  public:
   using Function = std::function<Result<Bytes>(Attempt&)>;
 
-  Transacting(DbImpl& db, std::string_view label, const Function& function, const CallOptions& options)
-      : db_(db), label_(label), function_(function), options_(options) {
+  Transacting(DbImpl& db, std::string_view name, std::string_view arguments, const Function& function,
+              const CallOptions& options)
+      : db_(db), name_(name), arguments_(arguments), function_(function), options_(options) {
     runs_in_this_thread = true;
   }
   Transacting(const Transacting&) = delete;
@@ -111,7 +112,7 @@ class Transacting {
     if (!attempt->has_writes() && options_.request_id.empty()) return attempt->ending();
     const Index seen = txn->index();
     txn = fail(Error(Errc::closed));
-    return commit(attempt->commit(label_), seen);
+    return commit(attempt->commit(name_, arguments_), seen);
   }
 
   Result<Bytes> commit(const Commit& call, Index seen) {
@@ -129,7 +130,8 @@ class Transacting {
   }
 
   DbImpl& db_;
-  const std::string_view label_;
+  const std::string_view name_;
+  const std::string_view arguments_;
   const Function& function_;
   const CallOptions& options_;
   const Attempt::Member member_{db_.declarations(), db_.options().entry_bytes_max};
@@ -146,8 +148,8 @@ Attempt::Member Attempt::Member::of(DB& db) {
   return {impl.declarations(), impl.options().entry_bytes_max};
 }
 
-Result<Bytes> transact(DB& db, std::string_view label, const std::function<Result<Bytes>(Attempt&)>& function,
-                       const CallOptions& options) {
+Result<Bytes> transact(DB& db, std::string_view name, std::string_view arguments,
+                       const std::function<Result<Bytes>(Attempt&)>& function, const CallOptions& options) {
   DbImpl* const impl = DbAccess::impl_of(db);
   if (impl == nullptr) return fail(db.read().error());
   if (auto refused = impl->refuse()) return fail(std::move(*refused));
@@ -157,7 +159,12 @@ Result<Bytes> transact(DB& db, std::string_view label, const std::function<Resul
                 "a transaction cannot begin within another one, because it would commit once for each of that one's "
                 "attempts. Pass the outer model::Transaction to this function");
   }
-  return Transacting(*impl, label, function, options).run();
+  if (name.empty() && !options.request_id.empty()) {
+    return fail(Errc::invalid_argument,
+                "a transaction with a request id needs a name and its arguments, so that a repetition can be told from "
+                "another request. Write db.transact(\"name\", function, options, arguments...)");
+  }
+  return Transacting(*impl, name, arguments, function, options).run();
 }
 
 void start_attempt_read(DB& db, bool is_sql,

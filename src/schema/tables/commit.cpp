@@ -10,6 +10,8 @@
 #include "flotilla/encoding.hpp"
 #include "schema/declared/schema_access.hpp"
 #include "schema/tables/read_checks.hpp"
+#include "schema/tables/references.hpp"
+#include "schema/tables/unique_claims.hpp"
 #include "state/txn/write_txn_state.hpp"
 #include "state/values/row_errors.hpp"
 
@@ -52,6 +54,41 @@ class CallerRights {
   std::set<std::string_view> removed_from_;
 };
 
+Result<void> store(WriteTxn& txn, const detail::RowWrite& write) {
+  const detail::RowWriter table(txn, write.table);
+  if (write.omits_fields && table.contains(write.key)) {
+    return fail(Errc::invalid_argument,
+                fmt::format("the new row {} of {} omits fields, so it would erase their present values. Change the row "
+                            "that you have read, or give each field, with null for an empty one",
+                            key_text(running_schema()->find(write.table)->stored.key_type, write.key), write.table));
+  }
+  table.store(write.key, write.row);
+  return {};
+}
+
+Result<void> store_in_order(WriteTxn& txn, const std::vector<detail::RowWrite>& writes) {
+  for (const detail::RowWrite& write : writes) {
+    if (auto stored = store(txn, write); !stored) return stored;
+  }
+  return {};
+}
+
+/// Gives the same rows for each order of the writes. The new rows come first, so that cascades follow the final references. Their
+/// unique keys come last, because any write or cascade may free them.
+Result<void> store_together(WriteTxn& txn, const std::vector<detail::RowWrite>& writes) {
+  UniqueClaims claims;
+  const bool has_removal = std::ranges::any_of(writes, [](const detail::RowWrite& write) { return !write.row; });
+  for (const bool are_rows : {true, false}) {
+    for (const detail::RowWrite& write : writes) {
+      if (write.row.has_value() != are_rows) continue;
+      if (auto stored = store(txn, write); !stored) return stored;
+      if (are_rows && has_removal) DeferredReferences::of_command().kept_rows.emplace(write.table, write.key);
+    }
+  }
+  claims.settle();
+  return {};
+}
+
 /// It does not ask which tables are writable, because the programs of the voters may differ in that.
 Result<Bytes> run_commit(WriteTxn& txn, const Args& args) {
   std::vector<detail::ReadCheck> checks;
@@ -71,17 +108,9 @@ Result<Bytes> run_commit(WriteTxn& txn, const Args& args) {
       return fail(schema_conflict(write.table, txn.index()));
     if (auto allowed = rights.may_write(write); !allowed) return fail(allowed.error());
   }
-  for (const detail::RowWrite& write : writes) {
-    const detail::RowWriter table(txn, write.table);
-    if (write.omits_fields && table.contains(write.key)) {
-      return fail(
-          Errc::invalid_argument,
-          fmt::format("the new row {} of {} omits fields, so it would erase their present values. Change the row "
-                      "that you have read, or give each field, with null for an empty one",
-                      key_text(running_schema()->find(write.table)->stored.key_type, write.key), write.table));
-    }
-    table.store(write.key, write.row);
-  }
+  const bool judges_final_state = detail::rules_in_force().judges_final_state;
+  if (auto stored = judges_final_state ? store_together(txn, writes) : store_in_order(txn, writes); !stored)
+    return fail(stored.error());
   return std::move(ending.bytes);
 }
 

@@ -123,14 +123,9 @@ bool RecordedTable::has_text_rows() const {
   return parts_->row.kind == "bytes";
 }
 
-RecordedTable RecordedTable::readable(bool is_readable) const {
-  return in_style(is_readable ? detail::JsonStyle::readable : detail::JsonStyle::stored);
-}
-
-RecordedTable RecordedTable::in_style(detail::JsonStyle style) const {
-  RecordedTable copy = *this;
-  copy.style_ = style;
-  return copy;
+std::string RecordedTable::type_of(const JsonRow& row) const {
+  const state::ShownTypes& types = parts_->types;
+  return fmt::format("tuple({},{})", types.key, row.has_previous_layout ? types.previous_row : types.row);
 }
 
 const detail::TypeTree& RecordedTable::key_type() const {
@@ -189,16 +184,16 @@ JsonRow RecordedTable::json(std::string_view key, std::optional<std::string_view
     return encoding::json(bytes);
   };
   const auto key_value = parts_->key.value_of_key(key);
-  json.key = or_bytes(key_value ? detail::json_of_value(parts_->key, *key_value, style_) : std::nullopt, key, "key");
+  json.key = or_bytes(key_value ? detail::json_of_value(parts_->key, *key_value) : std::nullopt, key, "key");
   if (!row) return json;
   if (has_text_rows()) return json.value = encoding::json(*row), json;
   std::string_view rest = *row;
   const std::uint32_t tag = detail::take_tag(rest);
   std::optional<std::string> value;
   if (tag == detail::tag_of_layout(stored.format.layout)) {
-    value = detail::json_of_value(parts_->row, rest, style_);
+    value = detail::json_of_value(parts_->row, rest);
   } else if (parts_->previous_row && stored.previous && tag == detail::tag_of_layout(stored.previous->layout)) {
-    value = detail::json_of_value(*parts_->previous_row, rest, style_);
+    value = detail::json_of_value(*parts_->previous_row, rest);
     json.has_previous_layout = true;
   }
   json.value = or_bytes(std::move(value), *row, "row");

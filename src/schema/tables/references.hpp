@@ -5,6 +5,7 @@
 #include <exception>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -25,6 +26,8 @@ struct DeferredReferences final : DeferredCheck {
   /// The exception that has interrupted a cascade or update_many(). The command fails with it, even if it has caught
   /// it.
   std::exception_ptr interruption;
+  /// The tables and keys of the rows that a commit has stored. It promises that they exist, so no cascade may remove one.
+  std::set<std::pair<std::string, Bytes>> kept_rows;
 
   static DeferredReferences& of_command();
   void add(std::string_view table, const StoredRule& rule, std::string_view target, std::string_view row);

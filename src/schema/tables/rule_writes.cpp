@@ -95,6 +95,13 @@ class Cascade {
     return tables_.emplace(table.name(), std::move(reached)).first->second;
   }
 
+  static void require_not_kept(const Referrers& referrers, const Bytes& row, std::string_view target) {
+    const auto& kept = DeferredReferences::of_command().kept_rows;
+    const std::string_view table = referrers.table().name();
+    if (!kept.empty() && kept.contains({std::string(table), row}))
+      throw TableRule{table, running_schema()->find(table)->stored, referrers.rule()}.error(row, target);
+  }
+
   void follow(const Reached& target, std::string_view key) {
     for (const Referrers& referrers : target.referrers) {
       const StoredRule& rule = referrers.rule();
@@ -102,6 +109,7 @@ class Cascade {
       // back.
       if (rule.cascades && rule.phase == StoredRule::Phase::ready) {
         for (Bytes& found : referrers.seek(key, rows_max_)) {
+          require_not_kept(referrers, found, key);
           Reached& reached = reach(referrers.table());
           const auto [at, is_new] = reached.keys.insert(std::move(found));
           if (is_new && ++rows_ == rows_max_) refuse("at least ");

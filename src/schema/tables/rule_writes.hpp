@@ -7,7 +7,7 @@
 // - A reference is deferred, so that a command may write related rows in any order. A write only notes a missing target
 //   in DeferredReferences, which looks again when the command has returned.
 // - A cascade first collects all rows that refer to a removed row, directly or through others, and then removes them.
-// - A unique index is enforced at once by OpenTable::write(), except in update_many() (unique_claims.hpp).
+// - A unique index is enforced at once by OpenTable::write(), except in update_many() and commits (unique_claims.hpp).
 //
 // For example, orders refer to customers, and lines refer to orders with a cascade. Removing an order also removes its
 // lines. Removing a customer who still has an order succeeds at first. The command then fails with model::Dangling

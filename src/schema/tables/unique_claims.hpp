@@ -1,4 +1,4 @@
-// Defers the entries of unique indexes while update_many() stores its rows.
+// Defers the entries of unique indexes while update_many() or a commit stores its rows.
 //
 // One of these rows may take a unique key that a later one gives up. For example, two users swap their names: whichever
 // is stored first would collide with the other. So each write removes its old entries at once, but only claims its new
@@ -28,7 +28,7 @@ class UniqueClaims {
   UniqueClaims& operator=(const UniqueClaims&) = delete;
   ~UniqueClaims() { current() = outer_; }
 
-  /// Returns nullptr unless update_many() is storing its rows.
+  /// Returns nullptr unless update_many() or a commit is storing its rows.
   static UniqueClaims*& current() noexcept {
     static thread_local UniqueClaims* claims = nullptr;
     return claims;

@@ -416,7 +416,7 @@ void Batch::note_version(std::string_view command, const VersionInUse& newest) {
 
 /// The result of an earlier call of the same request; nullopt if there was none. Requires: the request has a name.
 Result<std::optional<Ending>> Batch::ended_before(const raft::Entry& entry) const {
-  auto known = parts_.requests.find(rows(), parts_.command, time_of(entry));
+  auto known = parts_.requests.find(rows(), parts_.command, time_of(entry), rules_);
   if (!known) return fail(known.error());
   if (!*known) return std::optional<Ending>();
   Ending ending{std::move(**known)};

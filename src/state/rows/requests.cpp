@@ -10,6 +10,8 @@
 #include "base/assert.hpp"
 #include "base/codec.hpp"
 #include "commands/command_label.hpp"
+#include "flotilla/detail/attempt.hpp"
+#include "flotilla/model/errors.hpp"
 #include "flotilla/model/tokens.hpp"
 
 namespace flotilla::state {
@@ -26,6 +28,18 @@ std::uint64_t hash_of(const CommandPayload& command) {
     return XXH3_64bits(content.data(), content.size());
   }
   return XXH3_64bits(command.content.data(), command.content.size());
+}
+
+/// Whether a commit has had no effect, for another reason than a conflict.
+bool is_plain_failure(const Error& error) {
+  return error != Errc::already_applied && !detail::fields_of_error(error, detail::Conflict::error_name);
+}
+
+/// The failure stays remembered, so that a delayed copy of its commit cannot succeed. But it says nothing about this attempt. A conflict
+/// from before all reads makes the caller send its commit again, with the next number in its request id.
+Error earlier_failure() {
+  return detail::typed_error(detail::Conflict::error_name, encode_value(detail::Conflict{"an earlier commit", 0}),
+                             "an earlier commit with this request id has failed, and has had no effect");
 }
 
 /// A row whose key was damaged keeps its place, so a search for the right key ends beside it. Returns LMDB's code.
@@ -114,8 +128,8 @@ int Requests::entry_of(const Rows& rows, std::string_view id, std::uint64_t time
   return code;
 }
 
-Result<std::optional<Result<Bytes>>> Requests::find(const Rows& rows, const CommandPayload& command,
-                                                    std::uint64_t time) {
+Result<std::optional<Result<Bytes>>> Requests::find(const Rows& rows, const CommandPayload& command, std::uint64_t time,
+                                                    const EntryRules& rules) {
   FLOTILLA_ASSERT(!command.request.id.empty());
   StoredRow row;
   const int code = locate(rows, command.request.id, time, row);
@@ -142,6 +156,9 @@ Result<std::optional<Result<Bytes>>> Requests::find(const Rows& rows, const Comm
              "a new id"));
   }
   Result<Bytes> result = before->result.result();
+  if (rules.passes_failed_commits && is_transaction_command(command.name) && !result &&
+      is_plain_failure(result.error()))
+    return std::optional<Result<Bytes>>(fail(earlier_failure()));
   // Without a token, these can only be the words of the application.
   if (!result && command.caller.name.empty() && model::is_denied(result.error()))
     result = fail(result.error().errc(), result.error().message(), {});

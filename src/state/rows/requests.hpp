@@ -27,6 +27,7 @@
 #include "state/rows/rows.hpp"
 #include "state/rows/sessions.hpp"
 #include "state/values/effects.hpp"
+#include "state/values/entry_rules.hpp"
 #include "state/values/payload.hpp"
 
 namespace flotilla::state {
@@ -52,7 +53,8 @@ class Requests {
   /// Returns the result of an earlier call of the same request, or `timeout` after RequestName::until. Returns nullopt
   /// if the command must run. If the row is damaged, the result is outcome_unknown.
   /// `time` is the log time of the entry. Errors: damaged, or an error of LMDB. Requires: the request has a name.
-  Result<std::optional<Result<Bytes>>> find(const Rows& rows, const CommandPayload& command, std::uint64_t time);
+  Result<std::optional<Result<Bytes>>> find(const Rows& rows, const CommandPayload& command, std::uint64_t time,
+                                            const EntryRules& rules = {});
   /// Remembers an earlier call for as long as other copies of this retry may arrive. Returns LMDB's code. Requires: find()
   /// returned a result.
   int prolong(const Rows& rows, const RequestName& name, std::uint64_t time);

@@ -44,6 +44,8 @@ struct EntryRules {
   bool refuses_narrowed_numbers = true;
   bool refuses_unordered_elements = true;  ///< of a Redis sorted set
   bool needs_name_edits = true;            ///< otherwise, a new name in an old position is a rename
+  bool judges_final_state = true;     ///< otherwise, a commit cascades and checks unique keys after each of its writes
+  bool passes_failed_commits = true;  ///< a rerun of a transaction goes on where an earlier one has failed
 
   /// A number of rows per second that stands for an adaptive pace. New entries have StepDetails::is_adaptive instead.
   std::optional<std::uint32_t> adaptive_number = {};

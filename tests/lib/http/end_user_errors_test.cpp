@@ -140,7 +140,7 @@ Commands program() {
   });
 }
 
-web::Routes routes_of(bool uses_web_json) {
+web::Routes routes_of(bool has_usual_errors) {
   const auto run = [](web::Request& request, const web::Calls& calls) {
     const std::string kind = request.parameter("kind");
     const std::string nick = request.parameter("nick");
@@ -149,7 +149,6 @@ web::Routes routes_of(bool uses_web_json) {
   };
   const web::Access maybe = web::optional_sign_in("users");
   web::Routes routes;
-  routes.uses_web_json = uses_web_json;
   routes.allow_visitors(botch, peek);
   routes.post("/api/client", maybe, [run](web::Request& request) { return run(request, request); });
   routes.post("/api/application", maybe,
@@ -160,8 +159,8 @@ web::Routes routes_of(bool uses_web_json) {
     const std::string nick = request.parameter("nick");
     return request.parameter<bool>("query") ? db.query(peek(kind, nick)).map([](int) {}) : db.call(botch(kind, nick));
   });
-  // A released program may pass the message on.
-  if (!uses_web_json) {
+  // A program may pass the message on.
+  if (!has_usual_errors) {
     routes.on_error = [](const Error& error, const web::Response& usual) {
       return web::Response{usual.status, usual.body + error.message()};
     };

@@ -104,13 +104,13 @@ TEST_CASE("a result is accepted as an argument: texts and structures") {
   CHECK(round_trip(std::array{Choice(), Choice(Item{})}) == R"([[0,{}],[1,{"name":"","count":0,"weight":null}]])");
   using namespace std::chrono;
   CHECK(round_trip(std::tuple(year(2026) / 12 / 31, seconds(-5), Color::green, std::set{true})) ==
-        "[20261231,-5,1,[true]]");
+        R"(["2026-12-31","-PT5S",1,[true]])");
 }
 
 TEST_CASE("a result is accepted as an argument: numbers") {
-  CHECK(round_trip(std::pair(INT64_MIN, UINT64_MAX)) == "[-9223372036854775808,18446744073709551615]");
+  CHECK(round_trip(std::pair(INT64_MIN, UINT64_MAX)) == R"(["-9223372036854775808","18446744073709551615"])");
   using Double = std::numeric_limits<double>;
-  CHECK(round_trip(Double::quiet_NaN()) == R"({"base64":"f/gAAAAAAAA="})");
+  CHECK(round_trip(Double::quiet_NaN()) == R"("NaN")");
   round_trip(std::vector{-0.0, 1e19, 1e300, Double::max(), Double::denorm_min(), -Double::infinity()});
   using Float = std::numeric_limits<float>;
   // The shortest text of the first one becomes its neighbor on the way through a double.
@@ -202,13 +202,11 @@ std::string readable(const std::string& type, const std::string& argument) {
   const model::Function function{"echo", true, {type}, type};
   const auto encoded = model::arguments_from_json(function, '[' + argument + ']');
   if (!encoded) return encoded.error().message().substr(encoded.error().message().find(". ") + 2);
-  std::string shown = model::result_as_readable_json(function, encoded->at(0)).value();
+  std::string shown = model::result_as_json(function, encoded->at(0)).value();
   CHECK(model::arguments_from_words(function, {shown}).value() == *encoded);
   static encoding::Json document = encoding::Json::parse(http::openapi_text);
-  for (const http::ValueUse use : {http::ValueUse::readable, http::ValueUse::argument}) {
-    const encoding::Json schema = encoding::Json::parse(http::type_schema(document, type, "echo", use).dump());
-    CHECK(test::schema_error(document, schema, encoding::Json::parse(shown)) == "");
-  }
+  const encoding::Json schema = encoding::Json::parse(http::type_schema(document, type, "echo").dump());
+  CHECK(test::schema_error(document, schema, encoding::Json::parse(shown)) == "");
   return shown;
 }
 
@@ -220,27 +218,29 @@ void check_texts(const std::vector<std::pair<std::string, std::string>>& cases) 
 
 TEST_CASE("dates, times and durations are read exactly, or refused") {
   using namespace std::chrono;
-  check_texts<year_month_day>({{"20240229", R"("2024-02-29")"},
+  check_texts<year_month_day>({{R"("2024-02-29")", R"("2024-02-29")"},
                                {R"("2026-02-01T00:00:00.000Z")", R"("2026-02-01")"},
-                               {"20261399", "It must be a date"},
+                               {"20240229", "It must be a date"},
                                {R"("2026-02-29")", "It must be a date"},
-                               {R"("stored:20260231")", R"("stored:20260231")"}});
-  check_texts<sys_time<milliseconds>>({{"-1", R"("1969-12-31T23:59:59.999Z")"},
+                               {R"("stored:20260231")", "It must be a date"}});
+  check_texts<sys_time<milliseconds>>({{"-1", "It must be a time"},
+                                       {R"("1969-12-31T23:59:59.999Z")", R"("1969-12-31T23:59:59.999Z")"},
                                        {R"("2026-02-01T00:30:00+01:00")", R"("2026-01-31T23:30:00Z")"},
                                        {R"("2026-02-01T00:00:00.0001Z")", "It is more precise"},
                                        {R"("2026-02-01T00:61:00Z")", "It must be a time"},
-                                       {"9223372036854775807", R"("stored:9223372036854775807")"}});
+                                       {"9223372036854775807", "It must be a time"}});
   check_texts<sys_time<nanoseconds>>({{R"("2263-01-01")", "It is beyond the range"}});
   for (const char* minute :
        {"-1 days +23:59:00", "-1 day, 23:59:00", "-00:01:00", "-PT1M", "PT-1M", "P-1DT23H59M0S", "-60s"})
     check_texts<seconds>({{'"' + std::string(minute) + '"', R"("-PT1M")"}});
   check_texts<milliseconds>({{R"("-1 days -02:00:00.5")", R"("-PT26H0.5S")"},
                              {R"("P1W")", R"("PT168H")"},
-                             {"0", R"("PT0S")"},
+                             {"0", "It must be a duration"},
+                             {R"("PT0S")", R"("PT0S")"},
                              {R"("P1M")", "It must be a duration"},
                              {R"("1 mon 00:00:01")", "It must be a duration"},
                              {R"("PT")", "It must be a duration"}});
-  check_texts<duration<double>>({{"0.1", R"("PT0.1S")"}, {"1e-20", R"("stored:1e-20")"}});
+  check_texts<duration<double>>({{R"("PT0.1S")", R"("PT0.1S")"}, {"0.1", "It must be a duration"}});
 }
 
 TEST_CASE("enumerators, UUIDs, decimals and large integers have texts at any depth") {
@@ -248,8 +248,10 @@ TEST_CASE("enumerators, UUIDs, decimals and large integers have texts at any dep
   check_texts<model::Uuid>({{R"("123E4567E89B12D3A456426614174000")", id},
                             {R"("123e4567-e89b-12d3-a456-42661417400g")", "It must be a UUID"}});
   check_texts<std::array<std::uint8_t, 16>>({{id, id}});
-  check_texts<State>({{"1", R"("paid")"}, {R"("Paid")", "It must be one of open (0), paid (1)"}});
-  CHECK(model::arguments_from_json({"id", true, {detail::meaning_text<State>()}}, "[99]").has_value());
+  check_texts<State>({{R"("paid")", R"("paid")"},
+                      {"1", "It must be one of open, paid"},
+                      {R"("Paid")", "It must be one of open, paid"}});
+  CHECK_FALSE(model::arguments_from_json({"id", true, {detail::meaning_text<State>()}}, "[99]").has_value());
   check_texts<Money>({{"12.5", R"("12.50")"},
                       {R"("-.05")", R"("-0.05")"},
                       {R"("1E+3")", R"("1000.00")"},
@@ -260,12 +262,12 @@ TEST_CASE("enumerators, UUIDs, decimals and large integers have texts at any dep
   check_texts<std::int64_t>({{R"("9007199254740993")", R"("9007199254740993")"}, {R"("7")", "7"}});
   check_texts<double>({{R"("-Infinity")", R"("-Infinity")"}, {R"("1.5")", "It must be a number"}});
   using Deep = std::map<State, std::vector<std::variant<int, Money>>>;
-  check_texts<Deep>({{R"({"1":[[1,0.5]]})", R"({"paid":[[1,"0.50"]]})"},
-                     {R"({"1":[],"paid":[]})", R"(It has the key "paid" in two)"}});
+  check_texts<Deep>({{R"({"paid":[[1,0.5]]})", R"({"paid":[[1,"0.50"]]})"},
+                     {R"({"1":[],"paid":[]})", R"(It has the key "1", which must)"}});
   check_texts<std::multimap<int, int>>({{"[[1,3],[1,2]]", "[[1,3],[1,2]]"}});
   const Bytes deep = encode_value(Deep{{State::paid, {7, Money::from_units(5)}}});
   CHECK(json_result(encoding::result_with_own_texts(detail::meaning_text<Deep>(), deep), true) ==
-        R"({"1":[[0,7],[1,"0.05"]]})");
+        R"({"paid":[[0,7],[1,"0.05"]]})");
 }
 
 TEST_CASE("a decimal rounds a half away from zero, and never wraps around") {

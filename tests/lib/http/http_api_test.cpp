@@ -53,7 +53,7 @@ std::map<std::string, Example> examples(const std::string& own) {
       {"list_consumers", {"/consumers"}},
       {"create_consumer", {"/consumers/c", "", 400}},
       {"remove_consumer", {"/consumers/c", "", 501}},
-      {"reset_consumer", {"/consumers/c/reset", "", 404}},
+      {"reset_consumer", {"/consumers/c/reset", "", 501}},
       {"read_events", {"/consumers/c/events", "", 404}},
       {"acknowledge_events", {"/consumers/c/acknowledge?position=1", "", 404}},
       {"issue_sign_in", {"/sign-ins", R"({"user":"ann","seconds":60,"issuer":"web"})"}},
@@ -113,7 +113,9 @@ TEST_CASE("each request that the member describes exists, and has the answer tha
       const Example example = found != all.end() ? found->second : Example{path, "[]", 0};
       std::string upper = method;
       for (char& letter : upper) letter = static_cast<char>(letter - 'a' + 'A');
-      const std::string answer = server.ask(upper, example.target, example.body);
+      const std::string condition =
+          name == "change_members" ? "If-Match: " + header_of(server.ask("GET", "/members"), "ETag") + "\r\n" : "";
+      const std::string answer = server.ask(upper, example.target, example.body, condition);
       if (example.status != 0) CHECK(status_of(answer) == example.status);
       CHECK(status_of(answer) != 405);
       CHECK(answer_error(document, operation, answer) == "");
@@ -130,7 +132,7 @@ TEST_CASE("typed commands are described by the types of their parameters and res
   const Json& arguments = add["requestBody"]["content"]["application/json"]["schema"];
   CHECK(schema_error(document, arguments, Json::array({1, 2})) == "");
   CHECK(schema_error(document, arguments, Json::array({1})) != "");
-  CHECK(schema_error(document, arguments, Json::array({1, "2"})) != "");
+  CHECK(schema_error(document, arguments, Json::array({1, true})) != "");
   const Json& order = document["paths"]["/commands/order"]["post"];
   const Json& fields = order["requestBody"]["content"]["application/json"]["schema"]["prefixItems"][0]["properties"];
   CHECK(fields["item"] == Json({{"$ref", "#/components/schemas/Text"}}));
@@ -140,13 +142,13 @@ TEST_CASE("typed commands are described by the types of their parameters and res
 TEST_CASE("a typed command gets numbers, structures and bytes as they were written, and never misreads a number") {
   HttpServer server;
   CHECK(has(server.ask("POST", "/commands/add", "[30, 12]"), R"({"result":42})"));
-  CHECK(has(server.ask("POST", "/commands/add", "[9007199254740993, 0]"), R"({"result":9007199254740993})"));
-  CHECK(has(server.ask("POST", "/commands/add", R"(["9007199254740993", 0])"), R"({"result":9007199254740993})"));
+  CHECK(has(server.ask("POST", "/commands/add", "[9007199254740993, 0]"), R"({"result":"9007199254740993"})"));
+  CHECK(has(server.ask("POST", "/commands/add", R"(["9007199254740993", 0])"), R"({"result":"9007199254740993"})"));
   CHECK(status_of(server.ask("POST", "/commands/add", R"(["5.5", 12])")) == 400);
   CHECK(status_of(server.ask("POST", "/commands/add?types", "[30, 12]")) == 400);
   CHECK(
       has(server.ask("POST", "/commands/order", R"([{"item":{"base64":"/w=="},"count":3,"price":1.5},["urgent","x"]])"),
-          R"({"result":[{"count":3,"item":{"base64":"/w=="},"price":1.5},{"urgent":true,"x":false}]})"));
+          R"({"result":[{"item":{"base64":"/w=="},"count":3,"price":1.5},{"urgent":true,"x":false}]})"));
   CHECK(has(server.ask("POST", "/commands/nothing"), R"({"result":null})"));
   const std::string deep = std::string(1'000'000, '[') + std::string(1'000'000, ']');
   CHECK(status_of(server.ask("POST", "/commands/put", deep)) == 400);
@@ -159,7 +161,8 @@ TEST_CASE("`flotilla call` encodes arguments as the command needs them") {
     return flotilla_program("call -c " + server.address() + " " + words);
   };
   CHECK(call("add 30 -12").output == "18\n");
-  CHECK(call("order '{\"item\":\"tea\",\"count\":2}' '[]'").output == "[{\"count\":2,\"item\":\"tea\"},{}]\n");
+  CHECK(call("order '{\"item\":\"tea\",\"count\":2}' '[]'").output ==
+        "[{\"item\":\"tea\",\"count\":2,\"price\":null},{}]\n");
   CHECK(call("add five 5").status == 1);
   CHECK(call("nothing").output.empty());
   CHECK(call("cas t k 5").output == "5\n");

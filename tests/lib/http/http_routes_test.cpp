@@ -203,7 +203,7 @@ TEST_CASE("routes: calls have the rights of the client, and a public route opens
 
   // The port still counts a visitor among the clients without a token, which may send no body elsewhere.
   shop::Connection visitor(site, "POST", "/api/who", "", "body");
-  visitor.until("\"\"");
+  visitor.until("(visitor)\"");
   visitor.ask("GET", "/healthz", "", "body");
   CHECK(status_of(visitor.head()) == 413);
 }

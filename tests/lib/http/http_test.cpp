@@ -79,7 +79,8 @@ TEST_CASE("an ETag that a client does not know does not make its write unconditi
   CHECK(status_of(server.ask("POST", "/batch", R"([{"op":"no_match","table":"t","key":"k","etag":"x"},)" + put)) ==
         400);
   CHECK(has(server.ask("POST", "/batch", R"([{"op":"absent",)" + put.substr(1)), "same field twice"));
-  CHECK(has(server.ask("PUT", "/members", R"([{"id":"1","id":"2"}])", "If-Match: \"1\"\r\n"), "same field twice"));
+  const std::string seen = "If-Match: " + header_of(server.ask("GET", "/members"), "ETag") + "\r\n";
+  CHECK(has(server.ask("PUT", "/members", R"([{"id":"1","id":"2"}])", seen), "same field twice"));
   CHECK(status_of(server.ask("POST", "/batch", "[" + put, "If-Match: \"x\"\r\n")) == 400);
   CHECK(status_of(server.ask("POST", "/commands/put", R"(["t","k","2"])", "If-None-Match: *\r\n")) == 400);
   CHECK(server.db().get("t", "k").value() == "1");
@@ -239,8 +240,8 @@ TEST_CASE("any command can be called") {
   CHECK(status_of(server.ask("POST", "/commands/put", "no json")) == 400);
   CHECK(status_of(server.ask("POST", "/commands/missing", "[]")) == 404);
   const std::string once = "Idempotency-Key: order 7\r\n";
-  CHECK(has(server.ask("POST", "/commands/put_if_absent", R"(["t", "once", "1"])", once), "\\u0001"));
-  CHECK(has(server.ask("POST", "/commands/put_if_absent", R"(["t", "once", "1"])", once), "\\u0001"));
+  CHECK(has(server.ask("POST", "/commands/put_if_absent", R"(["t", "once", "1"])", once), R"({"result":true})"));
+  CHECK(has(server.ask("POST", "/commands/put_if_absent", R"(["t", "once", "1"])", once), R"({"result":true})"));
 }
 
 TEST_CASE("a command whose result is lost does not get a status that asks for a retry") {

@@ -1,4 +1,4 @@
-// The JSON and the parameters of routes, with and without Routes::uses_web_json.
+// The JSON and the parameters of routes.
 #include <set>
 
 #include <fmt/format.h>
@@ -76,10 +76,9 @@ Commands program() {
   });
 }
 
-web::Routes routes_of(bool uses_web_json) {
+web::Routes routes_of() {
   using web::Request;
   web::Routes routes;
-  routes.uses_web_json = uses_web_json;
   routes.allow_visitors(echo_change, list, word_page);
   routes.put("/api/form", web::anyone, [](Request& request) { return request.body<Form>(); });
   routes.patch("/api/change", web::anyone, [](Request& request) {
@@ -140,85 +139,69 @@ std::string all_pages(WebSite& site, const std::string& source, bool is_in_body 
   return items;
 }
 
-TEST_CASE("the web's JSON refuses the spellings of operators, which released programs keep") {
-  WebSite site(routes_of(true), program());
-  WebSite released(routes_of(false), program());
+TEST_CASE("a route refuses numbers without a unit, and the spellings of operators") {
+  WebSite site(routes_of(), program());
   for (const char* field :
-       {R"("text":{"base64":"YQ=="})", R"("due":1798738200000)", R"("due":"stored:5")", R"("wait":90)",
-        R"("day":20261231)", R"("day":"stored:20260231")", R"("size":1)", R"("size":"stored:9")",
+       {R"("text":{"base64":"/w=="})", R"("due":1798738200000)", R"("due":"stored:5")", R"("wait":90)",
+        R"("day":20261231)", R"("day":"stored:20260231")", R"("size":1)", R"("size":"stored:9")", R"("photo":"/wA=")",
         R"("weight":{"base64":"f/AAAAAAAAA="})", R"("place":["Oslo"])", R"("id":[1,2,3,4,5,6,7,8,9,0,1,2,3,4,5,6])"}) {
     CAPTURE(field);
     const std::string name(field + 1, std::string_view(field).find('"', 1) - 1);
     expect_answer(put_field(site, field), "400", "body." + name + " must be");
-    expect_answer(put_field(released, field), "200");
   }
-  expect_answer(put_field(released, R"("text":{"base64":"/w=="})"), "400", "body.text must be text in UTF-8");
+  expect_answer(put_field(site, R"("due":"2026-12-31T17:30:00.637Z")"), "400", "more precise");
 }
 
-TEST_CASE("the web's JSON takes what JavaScript sends, and returns each string as a string") {
-  WebSite site(routes_of(true), program());
-  for (const char* field : {R"("text":"~b64~_w")", R"("photo":"/wA=")", R"("price":"12.50")", R"("wait":"PT1M30S")",
-                            R"("day":"2026-12-31")", R"("size":"large")", R"("size":300)", R"("weight":"NaN")"})
+TEST_CASE("a route returns each value as it has taken it") {
+  WebSite site(routes_of(), program());
+  for (const char* field :
+       {R"("text":"~b64~_w")", R"("photo":{"base64":"YQ=="})", R"("price":"12.50")", R"("wait":"PT1M30S")",
+        R"("day":"2026-12-31")", R"("size":"large")", R"("size":"300")", R"("weight":"NaN")"})
     expect_answer(put_field(site, field), "200", field);
   expect_answer(put_field(site, R"("price":12)"), "200", R"("price":"12.00")");
-  expect_answer(put_field(site, R"("photo":"_wA")"), "200", R"("photo":"/wA=")");
-  expect_answer(put_field(site, R"("photo":"no base64")"), "400", "base64");
-  expect_answer(put_field(site, R"("due":"2026-12-31T17:30:00.637Z")"), "200", R"("due":"2026-12-31T17:30:00Z")");
-  CHECK(site.brief("GET", "/api/bytes") == R"(200 {"k":"~b64~_w"})");
-  CHECK(WebSite(routes_of(false), program()).brief("GET", "/api/bytes") == R"(200 {"k":{"base64":"/w=="}})");
+  CHECK(site.brief("GET", "/api/bytes") == R"(200 {"k":{"base64":"/w=="}})");
 }
 
-TEST_CASE("with the web's JSON, a sign-in cannot store bytes in a string through a command either") {
-  for (const bool uses_web_json : {true, false}) {
-    WebSite site(routes_of(uses_web_json), program(), {.http = {.token = "root"}});
-    const auto call = [&](const std::string& token, std::string_view body) {
-      return site.brief("POST", "/commands/submit", body, shop::bearer(token));
-    };
-    const std::string ann = site.sign_in(users, "ann");
-    expect_answer(call(ann, R"({"place":{"city":{"base64":"/w=="}}})"), uses_web_json ? "400" : "200");
-    expect_answer(call(ann, R"({"photo":{"base64":"/w=="},"text":"é"})"), "200");
-    expect_answer(call("root", R"({"text":{"base64":"/w=="}})"), "200");
-  }
-}
-
-TEST_CASE("a Patch tells null from an absent field") {
-  for (const bool uses_web_json : {true, false}) {
-    WebSite site(routes_of(uses_web_json), program());
-    const auto patch = [&](const std::string& body) { return site.brief("PATCH", "/api/change", body); };
-    CHECK(patch("{}") == "200 [{},false]");
-    CHECK(patch(R"({"order":null})") == R"(200 [{"order":null},true])");
-    CHECK(patch(R"({"title":null})") == R"(200 [{"title":null},false])");
-    CHECK(patch(R"({"order":3,"title":"a"})") == R"(200 [{"order":3,"title":"a"},false])");
-    expect_answer(patch(R"({"order":[3]})"), "400", "body.order must be an integer");
-  }
-}
-
-TEST_CASE("a command refuses null for a Patch, which would keep the field that a route clears") {
-  WebSite site(routes_of(true), program(), {.http = {.token = "root"}});
-  const auto call = [&](std::string_view body) {
-    return site.brief("POST", "/commands/echo_change?typed", body, shop::bearer("root"));
+TEST_CASE("beside routes, a sign-in cannot store bytes in a string through a command either") {
+  WebSite site(routes_of(), program(), {.http = {.token = "root"}});
+  const auto call = [&](const std::string& token, std::string_view body) {
+    return site.brief("POST", "/commands/submit", body, shop::bearer(token));
   };
-  expect_answer(call(R"({"order":null})"), "400", "write [null] to clear it");
-  expect_answer(call(R"({"order":[null]})"), "200", R"("order":[null])");
-  expect_answer(call(R"({"title":["a"]})"), "200", R"("title":["a"])");
+  const std::string ann = site.sign_in(users, "ann");
+  expect_answer(call(ann, R"({"place":{"city":{"base64":"/w=="}}})"), "400");
+  expect_answer(call(ann, R"({"photo":{"base64":"/w=="},"text":"é"})"), "200");
+  expect_answer(call("root", R"({"text":{"base64":"/w=="}})"), "200");
 }
 
-TEST_CASE("with the web's JSON, the error for an enumeration offers only what is accepted") {
-  WebSite site(routes_of(true), program());
+TEST_CASE("a Patch tells null from an absent field, in a route and in a command") {
+  WebSite site(routes_of(), program(), {.http = {.token = "root"}});
+  const auto patch = [&](const std::string& body) { return site.brief("PATCH", "/api/change", body); };
+  CHECK(patch("{}") == "200 [{},false]");
+  CHECK(patch(R"({"order":null})") == R"(200 [{"order":null},true])");
+  CHECK(patch(R"({"title":null})") == R"(200 [{"title":null},false])");
+  CHECK(patch(R"({"order":3,"title":"a"})") == R"(200 [{"order":3,"title":"a"},false])");
+  expect_answer(patch(R"({"order":[3]})"), "400", "body.order must be an integer");
+  for (const std::string body : {"{}", R"({"order":null})", R"({"title":"a"})"})
+    expect_answer(site.brief("POST", "/commands/echo_change", body, shop::bearer("root")), "200",
+                  R"("result":)" + body);
+}
+
+TEST_CASE("the error for an enumeration offers only what is accepted") {
+  WebSite site(routes_of(), program());
   for (const char* field : {R"("size":1)", R"("size":"huge")", R"("size":"stored:1")", R"("size":true)"})
-    expect_answer(put_field(site, field), "400", R"(body.size must be one of small, large")");
+    expect_answer(put_field(site, field), "400", R"(body.size must be one of small, large)");
 }
 
 TEST_CASE("a malformed token is not taken for a missing one") {
-  WebSite site(routes_of(true), program());
+  WebSite site(routes_of(), program());
   const std::string ann = site.sign_in(users, "ann");
   for (const std::string& token : {"Bearer " + ann, fmt::format(R"({{"token":"{}"}})", ann)})
     expect_answer(site.brief("POST", "/commands/fill", "[]", shop::bearer(token)), "401", "does not know the token");
   expect_answer(site.brief("POST", "/commands/fill", "[]"), "401", "needs a token");
 }
 
-TEST_CASE("with the web's JSON, the cursor of a Page with text keys needs no escaping in a URL") {
-  WebSite site(routes_of(true), program());
+TEST_CASE("the cursor of a Page with text keys needs no escaping in a URL") {
+  WebSite site(routes_of(), program());
   REQUIRE(site.db().migrate());
   const std::vector<std::string> keys{"a", "c a", "c#", "c%41", "c&d", "c+a", "c+b", "d", "~b64~YQ", "é"};
   for (const std::string& key : keys) REQUIRE(site.db().call(add_word(key)));
@@ -231,8 +214,8 @@ TEST_CASE("with the web's JSON, the cursor of a Page with text keys needs no esc
   CHECK(next.empty());
 }
 
-TEST_CASE("with the web's JSON, repeated parameters fill a container, and an empty number is absent") {
-  WebSite site(routes_of(true), program());
+TEST_CASE("repeated parameters fill a container, and an empty number is absent") {
+  WebSite site(routes_of(), program());
   const auto search = [&](const std::string& query) { return site.brief("GET", "/api/search" + query); };
   CHECK(search("") == R"(200 [[],["large"],20,null])");
   CHECK(search("?tag=a&size=small&tag=[b]&limit=&tag=a&since=") == R"(200 [["a","[b]","a"],["small"],20,null])");
@@ -240,31 +223,27 @@ TEST_CASE("with the web's JSON, repeated parameters fill a container, and an emp
   expect_answer(search("?tag=%ff"), "400", "UTF-8");
   expect_answer(search("?limit=1&limit=2"), "400", "more than once");
   expect_answer(search("?since=1798738200000"), "400", "`since` must be");
-  expect_answer(WebSite(routes_of(false), program()).brief("GET", R"(/api/search?tag=["a","b"])"), "200",
-                R"(["a","b"])");
 }
 
 TEST_CASE("each kind of cursor returns through a URL") {
-  for (const bool uses_web_json : {true, false}) {
-    WebSite site(routes_of(uses_web_json), program());
-    REQUIRE(site.db().migrate());
-    REQUIRE(site.db().call(fill()));
-    CHECK(all_pages(site, "table") == R"("1""2""3""4")");
-    CHECK(all_pages(site, "table", true) == R"("1""2""3""4")");
-    CHECK(all_pages(site, "index") == R"("4""2""1")");
-    CHECK(all_pages(site, "merged") == R"("1""2""3""4")");
-    CHECK(all_pages(site, "texts") == R"("a""~b64~YQ""~z")");
-    const std::string cursor = cursor_in(site.brief("GET", "/api/list/index"));
-    CHECK(cursor.starts_with(uses_web_json ? R"("~b64~)" : R"({"base64")"));
-    expect_answer(site.brief("GET", "/api/list/table?next=" + as_parameter(cursor)), "400", "Begin again");
+  WebSite site(routes_of(), program());
+  REQUIRE(site.db().migrate());
+  REQUIRE(site.db().call(fill()));
+  CHECK(all_pages(site, "table") == R"("1""2""3""4")");
+  CHECK(all_pages(site, "table", true) == R"("1""2""3""4")");
+  CHECK(all_pages(site, "index") == R"("4""2""1")");
+  CHECK(all_pages(site, "merged") == R"("1""2""3""4")");
+  CHECK(all_pages(site, "texts") == R"("a""~b64~YQ""~z")");
+  const std::string cursor = cursor_in(site.brief("GET", "/api/list/index"));
+  CHECK(cursor.starts_with(R"("~b64~)"));
+  expect_answer(site.brief("GET", "/api/list/table?next=" + as_parameter(cursor)), "400", "Begin again");
 
-    // URLSearchParams replaces each byte from 0x80 in a cursor of the TypeScript client.
-    const Listing first = site.db().query(list("index", "")).value();
-    std::string damaged;
-    for (const char byte : first.next)
-      damaged += static_cast<unsigned char>(byte) < 0x80 ? std::string(1, byte) : "\uFFFD";
-    expect_answer(site.brief("GET", "/api/list/index?next=" + percent_encoded(damaged)), "400", "Begin again");
-  }
+  // URLSearchParams replaces each byte from 0x80 in a cursor of the TypeScript client.
+  const Listing first = site.db().query(list("index", "")).value();
+  std::string damaged;
+  for (const char byte : first.next)
+    damaged += static_cast<unsigned char>(byte) < 0x80 ? std::string(1, byte) : "\uFFFD";
+  expect_answer(site.brief("GET", "/api/list/index?next=" + percent_encoded(damaged)), "400", "Begin again");
 }
 
 }  // namespace

@@ -62,8 +62,7 @@ class Offers final : public TablePart {
     const auto tables = model::recorded_tables(txn, name).value();
     if (tables.empty()) return;
     std::string text;
-    const files::Writer write =
-        files::begin_writing({static_cast<files::Format>(world.draw(4)), tables[0].readable(world.draw(2) == 0)}, text);
+    const files::Writer write = files::begin_writing({static_cast<files::Format>(world.draw(4)), tables[0]}, text);
     for (const auto& [key, row] : txn.table(name).all()) {
       const Result<void> written = write(key, row, text);
       if (!written && rollout.is_pending()) return;

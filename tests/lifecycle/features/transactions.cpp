@@ -60,7 +60,7 @@ class Transactions final : public Feature {
     if (!attempt.ending()) return excuse(world, open, attempt.ending().error());
     if (!page) return;
     open.seen = page->rows;
-    open.call = attempt.commit("lifecycle");
+    open.call = attempt.commit("lifecycle", "");
     open_ = std::move(open);
   }
 

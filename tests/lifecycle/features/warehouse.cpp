@@ -269,7 +269,7 @@ class Life {
       detail::Attempt attempt(*snapshot, {detail::Declarations::of(releases_[release_].commands), 1 << 20});
       model::Transaction txn(attempt);
       ArchivedMember::require(attempt.run([&] { return releases_[release_].erase(txn, customer), Bytes(); }));
-      call = attempt.commit("erase");
+      call = attempt.commit("erase", "");
     }
     const auto is_final = [](const Error& error) { return error == Errc::command_failed; };
     const bool has_committed = call && cluster_.call_until(call->command, call->args, is_final);

@@ -209,9 +209,11 @@ TEST_CASE("services of the application accept connections with and without the s
 
 TEST_CASE("a client that begins a handshake and then stalls is not given to the default service") {
   World world;
-  REQUIRE(world.mux.add_default([&](auto connection, std::string) {
-    world.taken.push_back(std::make_unique<TestConnection>(std::move(connection)));
-  }));
+  REQUIRE(world.mux.add_default(
+      [&](auto connection, std::string) {
+        world.taken.push_back(std::make_unique<TestConnection>(std::move(connection)));
+      },
+      Admit::anyone));
   const auto silent = world.connect("");
   world.scheduler.run_for(3s);
   REQUIRE(silent);
@@ -226,9 +228,11 @@ TEST_CASE("a client that begins a handshake and then stalls is not given to the 
 
 TEST_CASE("a stalled handshake does not cost the silent connections of another host") {
   World world;
-  REQUIRE(world.mux.add_default([&](auto connection, std::string) {
-    world.taken.push_back(std::make_unique<TestConnection>(std::move(connection)));
-  }));
+  REQUIRE(world.mux.add_default(
+      [&](auto connection, std::string) {
+        world.taken.push_back(std::make_unique<TestConnection>(std::move(connection)));
+      },
+      Admit::anyone));
   const auto stalls = world.connect("").value();
   stalls->send("\x16");
   Host pool(world.network, world.scheduler, "pool");

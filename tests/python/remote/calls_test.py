@@ -35,14 +35,14 @@ class Blocking(RemoteCase):
         thing = {'weight': 0.5, 'price': 0.1, 'serial': 2**64 - 1, 'labels': {-7: b'\xff\0'}, 'flags': {'ä': True},
                  'origin': [1, Place(3, '12')], 'part': {'name': '[1]', 'parts': []}, 'note': 'null'}
         self.assertIsNone(client.call('store', Place(1, '007'), thing))
-        stored = {**thing, 'labels': {'-7': b'\xff\0'}, 'origin': [1, {'floor': 3, 'room': '12'}]}
+        stored = {**thing, 'origin': [1, {'floor': 3, 'room': '12'}]}
         self.assertEqual(client.query('thing_at', {'floor': 1, 'room': '007'}), stored)
         self.assertEqual(client.get('things', Place(1, '007'), consistency='local'), stored)
         self.assertEqual([row.value for row in client.rows('things', key=1)], [stored])
         self.assertIsNone(client.get('things', (1, '7')))
         endless = []
         endless.append(endless)
-        for wrong in math.nan, -math.inf, 2**64, {'base64': 'AA=='}, {1: 'a', '1': 'b'}, endless:
+        for wrong in 2**64, {'base64': 'AA=='}, {1: 'a', '1': 'b'}, endless:
             self.raised(ValueError, client.call, 'store', Place(1, ''), {**thing, 'price': wrong})
         for wrong in object(), {None: 1}, Place:
             self.raised(TypeError, client.call, 'store', wrong)

@@ -9,3 +9,5 @@ if sqlite_dep.found()
   test('python_transactions', find_program('transactions_test.py'), args: [flotilla_program, declared_tables],
     env: remote_environment, suite: 'process', timeout: 300)
 endif
+test('commit_order', find_program('commit_order_test.py'), args: [flotilla_program, '-'], env: remote_environment,
+  suite: 'process', timeout: 180)

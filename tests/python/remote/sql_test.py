@@ -41,7 +41,7 @@ class Sql(RemoteCase):
         self.assertEqual(self.verb('SELECT char(27, 155) a'), 'a\n\\x1b\\xc2\\x9b\n')
         found = json.loads(self.verb('--json', 'SELECT ?, ?, ?, ?, ?, ?', '-7', '"7"', '007', 'null', '[1,2]', ''))
         self.assertEqual(found['rows'], [[-7, '7', '007', None, '[1,2]', '']])
-        self.assertEqual(self.verb('--csv', 'SELECT ? a, typeof(?) b', '1.10', '1.5'), 'a,b\n1.10,real\n')
+        self.assertEqual(self.verb('--csv', 'SELECT ? a, typeof(?) b', '1.10', '1.5'), '\ufeffa,b\n"1.10","real"\n')
         self.assertRegex(self.verb('.tables'), r'\npeople +plain +3\n')
         self.assertRegex(self.verb('.columns users'), r'\ncity +text')
         self.assertEqual(self.verb('.plan SELECT * FROM users WHERE key = 7'), 'users: search by key (key = ?)\n')

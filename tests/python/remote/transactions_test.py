@@ -24,7 +24,7 @@ TABLES = {
 REF = '123e4567-e89b-12d3-a456-426614174000'
 SAMPLE = {'name': b'\xff', 'note': None, 'flag': True, 'tiny': -128, 'big': -2**63, 'huge': 2**64 - 1, 'weight': 0.1,
           'level': 0.0, 'price': decimal.Decimal('-12.50'), 'state': 'paid', 'due': '2026-02-01',
-          'seen': '2026-02-01T10:00:00.000001Z', 'delay': '-PT1M', 'tags': [None, 'ü', '7'], 'states': [2, 0],
+          'seen': '2026-02-01T10:00:00.000001Z', 'delay': '-PT1M', 'tags': [None, 'ü', '7'], 'states': ['shipped', 'open'],
           'image': [0, 255], 'visits': {'b': '2026-01-02T00:00:00Z', 'a': '2026-01-01T00:00:00Z'},
           'votes': [[10, True], [9, False], [10, False]],
           'origin': [0, REF], 'line': ['1.00', '2026-02-01', [['2.00', '2026-02-02', []]]]}
@@ -74,7 +74,7 @@ class OneMember(TransactionCase):
     def test_it_returns_the_result_or_raises_the_exception(self):
         self.assertEqual(self.direct.transact(withdraw, 'a', 30), ('a', 70))
         self.raised(ValueError, self.direct.transact, withdraw, 'a', 80)
-        self.raised(TypeError, self.direct.transact, lambda txn: (withdraw(txn, 'a', 1), object()))
+        self.raised(TypeError, self.direct.transact, lambda txn: (withdraw(txn, 'a', 1), object()), request_id='r')
         self.assertEqual(self.cents(), 70)
 
     def test_mistakes_are_refused_and_change_nothing(self):
@@ -133,13 +133,25 @@ class OneMember(TransactionCase):
         self.assertEqual(self.cents(), 100)
 
     def test_a_request_id_with_other_arguments_is_refused(self):
-        def pay(txn, unsendable, order):
+        def pay(txn, order):
             return withdraw(txn, order['name'], order['cents'])[1]
         for order in {'name': 'a', 'cents': 30}, {'cents': 30, 'name': 'a'}:
-            self.assertEqual(self.direct.transact(pay, object(), order, request_id='r'), 70)
+            self.assertEqual(self.direct.transact(pay, order, request_id='r'), 70)
         other = {'name': 'a', 'cents': 5}
-        self.assertIn('already used', str(self.raised(Error, self.direct.transact, pay, object(), other,
-                                                      request_id='r')))
+        self.assertIn('already used', str(self.raised(Error, self.direct.transact, pay, other, request_id='r')))
+        self.assertIn('compares the arguments', str(self.raised(TypeError, self.direct.transact, pay,
+                                                                other | {'at': object()}, request_id='t')))
+        self.assertIn('needs a name', str(self.raised(TypeError, self.direct.transact, lambda txn: 1, request_id='t')))
+
+        class Charge:
+            def __init__(self, cents):
+                self.cents = cents
+
+            def run(self, txn):
+                return withdraw(txn, 'a', self.cents)
+        self.direct.transact(Charge(0).run, request_id='u')
+        for method in Charge(5).run, type('Refund', (Charge,), {})(0).run:
+            self.assertIn('already used', str(self.raised(Error, self.direct.transact, method, request_id='u')))
         self.direct.transact(functools.partial(withdraw, cents=1), 'a', request_id='s')
         self.assertIn('already used', str(self.raised(Error, self.direct.transact, functools.partial(withdraw, cents=2),
                                                       'a', request_id='s')))
@@ -198,12 +210,12 @@ class OneMember(TransactionCase):
                 store(self.direct, 'b', run)
             return result
         self.assertEqual(self.direct.transact(pay, request_id='invoice'), ('a', 20))
-        self.assertEqual(self.direct.transact(pay, request_id='invoice'), ['a', 20])  # it finds too little
+        self.assertEqual(self.direct.transact(pay, request_id='invoice'), ('a', 20))  # it finds too little
         self.assertEqual(next(runs), 6)
         self.raised(ValueError, self.direct.transact, pay, request_id='other')
-        store(self.direct, 'a', 500)
-        self.assertEqual(self.direct.transact(pay, request_id='invoice'), ['a', 20])
-        self.assertIn('too little', str(self.raised(Error, self.direct.transact, pay, request_id='other')))
+        store(self.direct, 'a', 580)
+        self.assertEqual(self.direct.transact(pay, request_id='invoice'), ('a', 20))
+        self.assertEqual(self.direct.transact(pay, request_id='other'), ('a', 500))  # its failure has had no effect
         self.assertIn('already used', str(self.raised(Error, self.direct.transact, withdraw, 'a', 1,
                                                       request_id='invoice')))
         self.assertEqual(self.cents(), 500)
@@ -212,8 +224,30 @@ class OneMember(TransactionCase):
         lossy = self.relay(self.served, lambda request, piece: (b'', False) if b'/commit' in request else (piece, True))
         self.assertEqual(self.client(lossy, self.served).transact(withdraw, 'a', 30), ('a', 70))
         unknown = self.raised(OutcomeUnknown, self.client(lossy, timeout=3).transact, withdraw, 'a', 30)
-        self.assertEqual(self.direct.transact(withdraw, 'a', 30, request_id=unknown.request_id), ['a', 40])
+        self.assertEqual(self.direct.transact(withdraw, 'a', 30, request_id=unknown.request_id), ('a', 40))
         self.assertEqual(self.cents(), 40)
+
+    def test_only_a_request_id_needs_a_result_that_can_be_kept(self):
+        results = [object(), 'x' * 100_000, object(), {1: (b'a', decimal.Decimal('1.50'), [2.0, {None}])}, None]
+
+        def give(txn):
+            withdraw(txn, 'a', 1)
+            return results.pop(0)
+        for result in results[:2]:
+            self.assertIs(self.direct.transact(give), result)
+        self.assertIn('the result of the function', str(self.raised(TypeError, self.direct.transact, give, request_id='r')))
+        first = self.direct.transact(give, request_id='r')
+        self.assertEqual(repr(self.direct.transact(give, request_id='r')), repr(first))
+        self.assertEqual(self.cents(), 97)
+
+    def test_the_timeout_ends_a_function_that_waits(self):
+        async def silent(txn):
+            txn.remove('accounts', 'a')
+            await asyncio.Event().wait()
+        client = aio.Client([self.served.address])
+        self.raised(Unavailable, on_loop, client.transact(silent, request_id='r', timeout=0.1))
+        on_loop(client.close())
+        self.assertEqual(self.cents(), 100)
 
     def test_too_many_conflicts_name_the_row(self):
         runs = itertools.count(101)
@@ -231,8 +265,8 @@ class Values(RemoteCase):
 
         def stored():
             return member.http('GET', '/tables/samples')[1].partition('"rows"')[2]
-        for readable, level in itertools.product([False, True], [-0.0, 1.0, 1e17, 5e-324, 'NaN', '-Infinity']):
-            client = self.client(member, readable=readable)
+        client = self.client(member)
+        for level in -0.0, 1.0, 1e17, 5e-324, float('nan'), '-Infinity':
             client.transact(lambda txn: txn.put('samples', REF, SAMPLE | {'level': level}))
             before = stored()
             client.transact(lambda txn: [txn.put('samples', key, row) for key, row in txn.rows('samples')])

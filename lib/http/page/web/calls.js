@@ -32,7 +32,7 @@ async function outcomeOf(call, isRetry) {
     const request = { method: 'POST', body: call.body, headers: { 'Idempotency-Key': call.id }, signal };
     return {
       state: 'done',
-      result: fieldOf(await askExactly(`${pathOf('commands', call.name)}?readable`, request), 'result'),
+      result: fieldOf(await askExactly(pathOf('commands', call.name), request), 'result'),
     };
   } catch ({ status, message }) {
     if (status === 410) return { state: 'done', message };

@@ -28,7 +28,7 @@ export function queriesView(view, catalog, signal) {
     answer.run(() => {
       const args = editor.read();
       remember({ tab: 'queries', name, args, live: live.checked && 'yes' });
-      return { path: `${pathOf('queries', name)}?readable`, body: args };
+      return { path: pathOf('queries', name), body: args };
     }, live.checked);
   const live = checkbox({ checked: Boolean(view.live), onchange: run });
   if (view.args && isOwnView()) run();

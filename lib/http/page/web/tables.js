@@ -25,7 +25,7 @@ function listingPath(table, view) {
   const keys = { [selectsByPrefix(table, view) ? 'prefix' : 'key']: view.key, from: view.from, to: view.to };
   return [
     `${pathOf('tables', table.name)}?limit=${pageRows}&page=${encodeURIComponent(view.page ?? 'first')}`,
-    table.isDeclared ? 'typed&readable' : `shorten=${valueBytesMax}`,
+    table.isDeclared ? 'typed' : `shorten=${valueBytesMax}`,
     view.index && `index=${encodeURIComponent(view.index)}`,
     view.order === 'descending' && 'reverse',
     view.local && 'consistency=local',

@@ -16,6 +16,8 @@ function parseWord(token) {
   const [, name = '', word, note = ''] = token.match(/^(?:([^:{]*):)?([^{]*)(?:\{(.*)\})?/);
   const type = { kind: word.match(/^\D*/)[0], word, name: decodeURIComponent(name), parts: [] };
   if (note === 'uuid') return { ...type, kind: 'uuid' };
+  if (note === 'blob') return { ...type, kind: 'blob' };
+  if (note === 'nullable') return { ...type, kind: 'nullable' };
   if (note.startsWith('scale=')) return { ...type, kind: 'decimal', scale: Number(note.slice('scale='.length)) };
   type.kind = { i: 'integer', u: 'integer', f: 'float', named: 'struct', bytes: 'text' }[type.kind] ?? type.kind;
   if (type.kind === 'integer' && note)
@@ -45,7 +47,10 @@ export function typeName(type, isBrief = false) {
       return isBrief ? kind : `{${names.map((name, i) => `${parts[i].name}: ${name}`).join(', ')}}`;
     case 'outer':
       return 'recursive';
+    case 'nullable':
+      return names[0];
     case 'text':
+    case 'blob':
     case 'uuid':
     case 'date':
     case 'time':
@@ -73,8 +78,11 @@ export function exampleOf(type) {
     case 'map':
       return [];
     case 'optional':
+    case 'nullable':
     case 'outer':
       return null;
+    case 'blob':
+      return { base64: '' };
     case 'text':
       return '';
     case 'bool':
