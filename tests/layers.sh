@@ -48,7 +48,7 @@ declare -A below=(
   [src/engine/lmdb]='' [src/engine/pairs]=lmdb [src/engine/buffer]='lmdb pairs' [src/engine/runs]='lmdb pairs'
   [src/state/values]='' [src/state/access]=values [src/state/rows]=values [src/state/copies]='values rows'
   [src/state/txn]='values access rows copies' [src/state/earlier]='values access rows txn'
-  [src/state/apply]='values rows copies txn earlier' [src/state/checkpoints]='values rows copies txn'
+  [src/state/apply]='values access rows copies txn earlier' [src/state/checkpoints]='values rows copies txn'
   [src/schema/declared]='' [src/schema/compatibility]=declared [src/schema/tables]='declared compatibility'
   [src/schema/migration]='declared compatibility tables'
   [lib/sql/values]='' [lib/sql/scans]=values [lib/sql/typing]='values scans' [lib/sql/sqlite]='values scans typing'

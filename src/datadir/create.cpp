@@ -13,6 +13,7 @@
 #include "log/format.hpp"
 #include "log/synced_position.hpp"
 #include "state/checkpoints/loaded.hpp"
+#include "state/values/payload.hpp"
 
 namespace flotilla::datadir {
 namespace {
@@ -84,7 +85,7 @@ Result<std::unique_ptr<log::Log>> continue_log(const Surroundings& surroundings,
 
 }  // namespace
 
-Result<void> append_only_voter(log::Log& log, NodeId id, std::uint64_t time) {
+Result<void> append_only_voter(log::Log& log, NodeId id, std::uint64_t time, std::string_view command) {
   raft::Configuration configuration;
   configuration.members.push_back({id, Address(), true});  // the address is recorded once this member listens
   const log::Log::Recovered& recovered = log.recovered();
@@ -94,7 +95,16 @@ Result<void> append_only_voter(log::Log& log, NodeId id, std::uint64_t time) {
                     .time = time,
                     .payload = SharedBytes(raft::encode(configuration))};
   raft::seal(entry);
-  const log::Log::Write write{raft::HardState{entry.term, id}, {&entry, 1}, entry.index};
+  std::vector<raft::Entry> entries{entry};
+  if (!command.empty()) {
+    entries.push_back({.term = entry.term,
+                       .index = entry.index.next(),
+                       .type = raft::EntryType::command,
+                       .time = time,
+                       .payload = state::encode_command({}, 0, command, {})});
+    raft::seal(entries.back());
+  }
+  const log::Log::Write write{raft::HardState{entry.term, id}, entries, entries.back().index};
   return log.append({&write, 1});
 }
 
@@ -158,12 +168,12 @@ Result<void> make_unformed(const Surroundings& surroundings, const std::filesyst
 }
 
 Result<void> make_only_voter(const Surroundings& surroundings, const std::filesystem::path& data_dir, Identity identity,
-                             std::uint64_t time) {
+                             std::uint64_t time, std::string_view command) {
   const auto log = continue_log(surroundings, data_dir);
   if (!log) return fail(log.error());
   Random random(surroundings.random);
   if (!identity.node_id) identity.node_id = NodeId{draw_id(random)};
-  if (auto appended = append_only_voter(**log, identity.node_id, time); !appended) return appended;
+  if (auto appended = append_only_voter(**log, identity.node_id, time, command); !appended) return appended;
   if (auto voided = void_redo_log(surroundings.files, data_dir); !voided) return voided;
   identity.cluster_id = draw_cluster_id(random);
   return write_identity(surroundings.files, identity_path(data_dir), identity);

@@ -60,7 +60,7 @@ Result<std::unique_ptr<log::Log>> open_log(const Surroundings& surroundings, con
 /// Opens the store and the program in `opened.directory`.
 Result<void> open_store(const Start& start, Opened& opened);
 /// Appends a committed entry that makes `id` the only voter. In an empty log, this is the first entry of a new cluster.
-Result<void> append_only_voter(log::Log& log, NodeId id, std::uint64_t time);
+Result<void> append_only_voter(log::Log& log, NodeId id, std::uint64_t time, std::string_view command = {});
 /// Resets the log to continue after an installed snapshot, which a crash has prevented before.
 Result<void> follow_snapshot(const Surroundings& surroundings, const Options& options, const state::Applied& applied,
                              std::unique_ptr<log::Log>& log);

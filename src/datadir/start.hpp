@@ -45,8 +45,9 @@ Result<void> make_unformed(const Surroundings& surroundings, const std::filesyst
                            std::uint64_t origin);
 /// Makes the member in `data_dir` the only voter of a new cluster, and keeps its data and log. First adds an entry with
 /// the time `time` to the log. Then writes `identity` with a new cluster id and, if it has none, a new node id.
+/// If `command` is not empty, a second entry runs it.
 /// Requires: no member can start in the directory.
 Result<void> make_only_voter(const Surroundings& surroundings, const std::filesystem::path& data_dir, Identity identity,
-                             std::uint64_t time);
+                             std::uint64_t time, std::string_view command = {});
 
 }  // namespace flotilla::datadir

@@ -20,6 +20,7 @@
 #include "raft/quorum.hpp"
 #include "repair/fork.hpp"
 #include "repair/salvage.hpp"
+#include "state/access/suspension.hpp"
 #include "state/store.hpp"
 #include "state/txn/environment.hpp"
 
@@ -392,7 +393,9 @@ Result<void> recover(const datadir::Surroundings& surroundings, const std::vecto
   }
   const journal::Fork fork{journal::Fork::Kind::recover, identity.cluster_id, found.last->index, found.last->time};
   if (auto recorded = journal::record_fork(files, found.directory, fork); !recorded) return recorded;
-  if (auto made = datadir::make_only_voter(surroundings, found.directory, identity, found.last->time); !made)
+  if (auto made = datadir::make_only_voter(surroundings, found.directory, identity, found.last->time,
+                                           state::after_recovery_command);
+      !made)
     return made;
   const std::string decision = fmt::format(
       "`flotilla recover` made this member the only voter of a new cluster, after entry {} (term {}) of cluster {}\n",

@@ -23,11 +23,13 @@ class AfterRestore(ProgramCase):
         self.program.environment['FLOTILLA'] = self.address
         self.run_verb = self.program.run
         self.serve('data')
-        wait_until('the archive has a backup', lambda: 'restores' in self.program.attempt('verify', self.archive).stdout)
+        wait_until('the archive has a backup',
+                   lambda: 'restores' in self.program.attempt('verify', self.archive).stdout)
 
     def serve(self, name, *options):
         with open(self.files / f'{name}.log', 'w') as log:
-            self.process = subprocess.Popen([self.program.path, 'serve', self.files / name, '--listen', self.address, '--http',
+            self.process = subprocess.Popen([self.program.path, 'serve', self.files / name, '--listen', self.address,
+                                             '--http',
                                              '--redis', '--journal', self.archive, *options], stdout=log, stderr=log)
         self.addCleanup(self.process.wait)
         self.addCleanup(self.process.kill)
@@ -39,7 +41,8 @@ class AfterRestore(ProgramCase):
 
     def http(self, path, token='', method='GET', body=None, headers=()):
         headers = {**({'Authorization': f'Bearer {token}'} if token else {}), **dict(headers)}
-        request = urllib.request.Request(f'http://{self.address}{path}', body and json.dumps(body).encode(), headers, method=method)
+        request = urllib.request.Request(f'http://{self.address}{path}', body and json.dumps(body).encode(), headers,
+                                         method=method)
         try:
             answer = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request)
         except urllib.error.HTTPError as error:
@@ -75,11 +78,13 @@ class AfterRestore(ProgramCase):
         issuer = self.token('web', '--command', 'flotilla:sign_in')
         ann, bob = (json.loads(self.http('/sign-ins', issuer, 'POST', {'user': user, 'seconds': 3600})[1])['token']
                     for user in ('ann', 'bob'))
-        self.redis(*(f'ACL SETUSER {user} on >old ~a ~b +get +set' for user in ('gone', 'changed', 'narrowed', 'widened')))
+        self.redis(*(f'ACL SETUSER {user} on >old ~a ~b +get +set'
+                     for user in ('gone', 'changed', 'narrowed', 'widened')))
         moment = self.moment()
         for name in 'revoked', 'reused':
             self.run_verb('token', 'revoke', name)
-        later = [self.token('reused'), self.token('new'), self.run_verb('token', 'rotate', 'rotated', '--overlap', 0).strip()]
+        later = [self.token('reused'), self.token('new'),
+                 self.run_verb('token', 'rotate', 'rotated', '--overlap', 0).strip()]
         self.run_verb('token', 'rotate', 'overlapping')
         self.run_verb('token', 'sign-out', 'web', '--user', 'bob')
         self.redis('ACL DELUSER gone', 'ACL SETUSER changed resetpass >new', 'ACL SETUSER narrowed resetkeys ~a -set',
@@ -92,8 +97,10 @@ class AfterRestore(ProgramCase):
         expiring = [one['name'] for one in json.loads(self.run_verb('token', 'list', '--json')) if one['expires_us']]
         self.assertEqual(expiring, ['overlapping'])
         self.assertEqual(self.redis('AUTH gone old', 'AUTH changed old', 'AUTH changed new'), ['-WRONGPASS'] * 3)
-        self.assertEqual(self.redis('AUTH narrowed old', 'GET a', 'GET b', 'SET a 1'), ['+OK', '$-1', '-NOPERM', '-NOPERM'])
-        self.assertEqual(self.redis('AUTH widened old', 'SET b 1', 'GET c', 'DEL a'), ['+OK', '+OK', '-NOPERM', '-NOPERM'])
+        self.assertEqual(self.redis('AUTH narrowed old', 'GET a', 'GET b', 'SET a 1'),
+                         ['+OK', '$-1', '-NOPERM', '-NOPERM'])
+        self.assertEqual(self.redis('AUTH widened old', 'SET b 1', 'GET c', 'DEL a'),
+                         ['+OK', '+OK', '-NOPERM', '-NOPERM'])
 
         # A second attempt from the first cluster also knows what its successor has revoked.
         wait_until('its archive has begun', lambda: self.run_verb('verify', self.archive).count('restores') > 1)
@@ -109,7 +116,8 @@ class AfterRestore(ProgramCase):
         self.assertRegex(self.http('/tables', good)[1], 'suspended.*flotilla token confirm')
         self.assertEqual(self.redis('AUTH app word'), ['-WRONGPASS'])
         fresh = self.token('fresh')
-        self.assertEqual([(one['name'], one['suspended']) for one in json.loads(self.run_verb('token', 'list', '--json'))],
+        self.assertEqual([(one['name'], one['suspended'])
+                          for one in json.loads(self.run_verb('token', 'list', '--json'))],
                          [('fresh', False), ('bad', True), ('good', True)])
         self.run_verb('token', 'revoke', 'bad')
         self.run_verb('token', 'confirm')
@@ -132,7 +140,8 @@ class AfterRestore(ProgramCase):
 
     def follow(self, *program):
         with open(self.files / 'events', 'a') as file:
-            return subprocess.run([self.program.path, 'follow', 'shop', '--once', '-c', self.address, *program], stdout=file,
+            return subprocess.run([self.program.path, 'follow', 'shop', '--once', '-c', self.address, *program],
+                                  stdout=file,
                                   stderr=subprocess.PIPE, text=True, check=False)
 
     def values(self):
@@ -149,7 +158,8 @@ class AfterRestore(ProgramCase):
         self.run_verb('consumer', 'create', 'shop', '--table', 't')
         self.assertIn('was restored', self.follow().stderr)
         self.assertEqual(self.http('/consumers/shop/events')[0], 409)
-        wait_until('the status says so', lambda: 'consumer reset' in ' '.join(self.program.attempt('status').stdout.split()))
+        wait_until('the status says so',
+                   lambda: 'consumer reset' in ' '.join(self.program.attempt('status').stdout.split()))
         self.assertEqual(self.http('/consumers/shop/reset', method='POST')[0], 204)
         self.assertEqual(self.follow().returncode, 0)
         self.assertEqual(self.values(), ['unread', 'mistake', 'unread', 'new'])
@@ -187,7 +197,8 @@ class AfterRestore(ProgramCase):
         seen = {'If-Match': self.headers['ETag']}
         self.assertEqual(self.http('/members', '', 'PUT', members)[0], 428)
         self.assertEqual(self.http('/members', '', 'PUT', members, seen)[0], 204)
-        self.assertEqual(self.http('/members', '', 'POST', {'id': '00000000000000ab', 'address': '127.0.0.1:2'})[0], 204)
+        self.assertEqual(self.http('/members', '', 'POST', {'id': '00000000000000ab', 'address': '127.0.0.1:2'})[0],
+                         204)
         self.assertEqual(self.http('/members', '', 'PUT', members, seen)[0], 412)
 
     def test_nothing_begins_empty_beside_its_data(self):
@@ -203,7 +214,8 @@ class AfterRestore(ProgramCase):
         addresses = [f'127.0.0.1:{port}' for port in free_ports(2)]
         for number, address in enumerate(addresses):
             with open(self.files / f'{number}.log', 'w') as log:
-                process = subprocess.Popen([self.program.path, 'serve', self.files / str(number), '--listen', address, '--cluster',
+                process = subprocess.Popen([self.program.path, 'serve', self.files / str(number), '--listen', address,
+                                            '--cluster',
                                             ','.join(addresses), '--journal', self.archive], stdout=log, stderr=log)
             self.addCleanup(process.wait)
             self.addCleanup(process.kill)
@@ -216,9 +228,40 @@ class AfterRestore(ProgramCase):
         self.assertIn('--ignore-archive', self.refusal('recover', '--yes', self.files / 'data'))
         self.run_verb('recover', '--yes', self.files / 'data', '--archive', self.files / 'moved')
 
+    def test_a_recovery_suspends_tokens_and_users_and_marks_consumers(self):
+        token = self.token('app')
+        self.run_verb('consumer', 'create', 'c', '--table', 't')
+        self.assertEqual(self.redis('ACL SETUSER ann on >secret +@all'), ['+OK'])
+        self.stop()
+        (self.files / 'data/log/synced').unlink()
+        self.assertIn('token confirm', self.run_verb('recover', '--yes', self.files / 'data'))
+        self.serve('data')
+        self.assertEqual([self.works(token), self.redis('AUTH ann secret')], [[False], ['-WRONGPASS']])
+        self.assertEqual(self.http('/consumers/c/events')[0], 409)
+        self.run_verb('token', 'confirm')
+        self.run_verb('consumer', 'reset', 'c')
+        self.assertEqual([self.works(token), self.redis('AUTH ann secret')], [[True], ['+OK']])
+        self.assertEqual(self.http('/consumers/c/events')[0], 200)
+
+    def test_follow_acknowledges_nothing_into_a_removed_file(self):
+        self.run_verb('consumer', 'create', 'c', '--table', 't')
+        self.run_verb('put', 't', 'k', 'v')
+        with open(self.files / 'events', 'w') as output:
+            (self.files / 'events').unlink()
+            ran = subprocess.run([self.program.path, 'follow', 'c', '--once'], env=self.program.environment,
+                                 stdout=output, stderr=subprocess.PIPE, text=True, check=False)
+        self.assertIn('has been removed', ran.stderr)
+        self.assertIn('"k"', self.run_verb('follow', 'c', '--once'))
+
+    def test_a_malformed_credential_is_not_taken_for_none(self):
+        token = self.token('app')
+        for header in token, f'Token {token}', f'Bearer {token[1:]}', 'Bearer undefined', 'Bearer':
+            self.assertEqual(self.http('/tables', headers={'Authorization': header})[0], 401, header)
+
     def test_a_start_keeps_a_database_without_a_checkpoint(self):
         self.stop()
-        shutil.copytree(self.files / 'data/state', self.files / 'data/state.9', ignore=shutil.ignore_patterns('checkpoint'))
+        shutil.copytree(self.files / 'data/state', self.files / 'data/state.9',
+                        ignore=shutil.ignore_patterns('checkpoint'))
         self.serve('data')
         self.assertTrue((self.files / 'data/state.9.kept/data.mdb').exists())
 

@@ -184,6 +184,9 @@ Admission admit(const beast::request_header<>& request, bool is_open, const Port
                                    "this is no route of the application, so it needs a token even on loopback: send a "
                                    "named token, or set --http-token or HttpOptions::token and send that"}};
   }
+  // A client that means to act with a token must not get the rights of its user instead.
+  if (port.without_token.empty() && request.count(beast::field::authorization) > 0)
+    return {.objection = token.empty() ? lacks_token : wrong_token};
   if (port.without_token.empty()) return {As::application};
   return {.objection = Objection{beast::status::unauthorized, std::string(port.without_token)}};
 }

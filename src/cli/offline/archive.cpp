@@ -114,16 +114,16 @@ int restore_archive(repair::ArchiveRestore wanted, const std::string& directory)
   }
   // If the moment was given as a time, the other members must use the time too. It may lie on an abandoned branch,
   // whereas an index is looked up on the newest branch.
-  std::string same_moment = wanted.time ? "--time " + exact_time_text(LogTime(std::chrono::microseconds(*wanted.time)))
-                                        : fmt::format("--index {}", moment->last.index.value);
+  std::string same_moment =
+      wanted.time ? fmt::format("--time '{}'", exact_time_text(LogTime(std::chrono::microseconds(*wanted.time))))
+                  : fmt::format("--index {}", moment->last.index.value);
   if (!wanted.branch.empty()) same_moment += " --branch " + wanted.branch;
-  print(
-      stdout,
-      fmt::format("{0} holds the data after {1}, with the digest {2:016x}.\n"
-                  "It begins a new cluster when it starts, and then runs the timers that are overdue.\n"
-                  "If it replaces the old cluster, stop all old members now.\n"
-                  "Start the others with {3} restored, or with empty directories. Give all the same --cluster list.\n",
-                  directory, moment_text(moment->last.index, moment->time), moment->last.digest, same_moment));
+  print(stdout,
+        fmt::format("{0} holds the data after {1}, with the digest {2:016x}.\n"
+                    "It begins a new cluster when it starts, and then runs the timers that are overdue.\n"
+                    "If it replaces the old cluster, stop all old members now.\n"
+                    "Start the others empty, or restore them with {3}. Give all the same --cluster list.\n",
+                    directory, moment_text(moment->last.index, moment->time), moment->last.digest, same_moment));
   if (!moment->restricted.empty())
     print(stdout,
           fmt::format("Later revocations and restrictions apply to {}.\n", fmt::join(moment->restricted, ", ")));

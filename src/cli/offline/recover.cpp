@@ -316,6 +316,9 @@ int run_recover(const RecoverWords& words) {
   }
   if (auto done = repair::recover(surroundings(), survivors, *chosen); !done) return refuse(done.error());
   print(stdout, fmt::format("Done. Start the member of {} first.\n{}", directory, others_join));
+  print(stdout,
+        "Tokens and Redis users are suspended, because a revocation may be lost. `flotilla token confirm` ends that.\n"
+        "Receivers may have lost changes, so each consumer waits for `flotilla consumer reset NAME`.\n");
   if (const std::string foreign = files::find_foreign_file(directory); !foreign.empty()) print(stdout, foreign + "\n");
   return Exit::done;
 }

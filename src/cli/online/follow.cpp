@@ -53,8 +53,11 @@ void end_torn_line(std::uint64_t size) {
 
 Result<void> print_lines(const std::string& lines, bool syncs) {
   print(stdout, lines);
-  if (std::ferror(stdout) == 0 && (!syncs || ::fdatasync(STDOUT_FILENO) == 0)) return {};
-  return fail(Errc::io_error, "the last events were not written, so they were not acknowledged");
+  if (std::ferror(stdout) != 0 || (syncs && ::fdatasync(STDOUT_FILENO) != 0))
+    return fail(Errc::io_error, "the last events were not written, so they were not acknowledged");
+  if (struct stat output{}; syncs && ::fstat(STDOUT_FILENO, &output) == 0 && output.st_nlink == 0)
+    return fail(Errc::io_error, "the output file has been removed, so the last events were not acknowledged");
+  return {};
 }
 
 /// The input is a file in memory, so that the program can take its time, and a short read cannot block this one.

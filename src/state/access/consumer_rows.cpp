@@ -88,10 +88,10 @@ void mark_restored(WriteTxn& txn, std::string_view name) {
 
 Error restored_consumer(std::string_view name) {
   return {Errc::wrong_cluster,
-          fmt::format(
-              "the database was restored, so the receiver of the consumer {0} may have changes that it has lost. Run "
-              "`flotilla consumer reset {0}`, and rebuild the receiver's copy",
-              name),
+          fmt::format("the database was restored or recovered, so the receiver of the consumer {0} may have changes "
+                      "that it has lost. Run "
+                      "`flotilla consumer reset {0}`, and rebuild the receiver's copy",
+                      name),
           detail::Cause::another_branch};
 }
 

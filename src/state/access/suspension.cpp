@@ -5,6 +5,7 @@
 #include "base/assert.hpp"
 #include "flotilla/detail/sha.hpp"
 #include "flotilla/encoding.hpp"
+#include "state/access/consumer_rows.hpp"
 #include "state/access/permissions.hpp"
 
 namespace flotilla::state {
@@ -31,6 +32,15 @@ std::vector<std::pair<Bytes, Bytes>> take_rows(WriteTable& tokens, std::string_v
   for (const auto [key, row] : tokens.prefix(prefix)) rows.emplace_back(key, row);
   for (const auto& [key, row] : rows) tokens.remove(key);
   return rows;
+}
+
+template <class Wanted>
+std::vector<Bytes> keys_in(WriteTxn& txn, std::string_view table, const Wanted& is_wanted) {
+  std::vector<Bytes> keys;
+  for (const auto [key, row] : txn.table(table).all()) {
+    if (is_wanted(key, row)) keys.emplace_back(key);
+  }
+  return keys;
 }
 
 }  // namespace
@@ -61,6 +71,18 @@ void suspend_redis_user(WriteTxn& txn, std::string_view name) {
   FLOTILLA_ASSERT(is_enabled_user(user.row));
   users.put(name, switched_off(user.row));
   txn.table(tokens_table).put(std::string(user_prefix) + detail::sha256(name), encode_value(user));
+}
+
+const CommandFn& after_recovery() {
+  static const CommandFn run = [](WriteTxn& txn, const Args& /*args*/) {
+    const auto is_named = [](std::string_view key, std::string_view /*row*/) { return is_token_name(key); };
+    const auto is_enabled = [](std::string_view /*name*/, std::string_view row) { return is_enabled_user(row); };
+    for (const Bytes& name : keys_in(txn, tokens_table, is_named)) suspend_token(txn, name);
+    for (const Bytes& name : keys_in(txn, redis_users_table, is_enabled)) suspend_redis_user(txn, name);
+    for (const Bytes& name : keys_in(txn, consumers_table, is_named)) mark_restored(txn, name);
+    return Bytes();
+  };
+  return run;
 }
 
 std::vector<std::string> confirmation_args() {

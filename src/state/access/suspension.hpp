@@ -1,10 +1,12 @@
-// After a restore, the tokens and Redis users that may have been revoked since wait for the operator. FORMAT.md#suspension
+// After a restore or a recovery, the tokens and Redis users that may have been revoked since wait for the operator.
+// FORMAT.md#suspension
 #pragma once
 
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "flotilla/command.hpp"
 #include "flotilla/txn.hpp"
 
 namespace flotilla::state {
@@ -22,6 +24,11 @@ void suspend_token(WriteTxn& txn, std::string_view name);
 bool is_enabled_user(std::string_view row);
 /// Switches the user off, as `ACL SETUSER NAME off` does. Requires: is_enabled_user().
 void suspend_redis_user(WriteTxn& txn, std::string_view name);
+
+/// The command of the entry that ends a recovery. Every program has it, but no caller can run it.
+inline constexpr std::string_view after_recovery_command = "__after_recovery";
+/// Suspends all tokens and Redis users, and marks all consumers, because the recovery may have lost entries.
+const CommandFn& after_recovery();
 
 std::vector<std::string> confirmation_args();
 /// Lets all of them work again, except for a token whose name is in use, and a user that has been changed.

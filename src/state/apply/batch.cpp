@@ -23,6 +23,7 @@
 #include "flotilla/model/errors.hpp"
 #include "flotilla/selection.hpp"
 #include "raft/configuration.hpp"
+#include "state/access/suspension.hpp"
 #include "state/copies/content.hpp"
 #include "state/earlier/rules.hpp"
 #include "state/earlier/sessions.hpp"
@@ -239,7 +240,9 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
   };
   // This comes before the answers to repeated calls, because a member without the command must not answer them either.
   const unsigned version = entry.version();
-  const CommandFn* const command = earlier::find_command(parts_.commands, entry, payload.name);
+  const CommandFn* const command = payload.name == after_recovery_command
+                                       ? &after_recovery()
+                                       : earlier::find_command(parts_.commands, entry, payload.name);
   if (command == nullptr) {
     return fail(Errc::unknown_command,
                 fmt::format("entry {} of the log runs the command '{}', which this program has not registered",

@@ -141,8 +141,8 @@ void add_sign_ins(Server& server, std::vector<Credential>& all) {
 std::vector<Credential> credentials_of(Server& server, bool has_token) {
   const int without_token = has_token ? 401 : 0;  // the test is a loopback client
   std::vector<Credential> all = {{"none", "", without_token},
-                                 {"wrong", bearer("wrong"), without_token},
-                                 {"old", bearer("old"), 0},
+                                 {"wrong", bearer("wrong"), 401},
+                                 {"old", bearer("old"), has_token ? 0 : 401},
                                  {"foreign", Server().token("admin", holders.at("admin")), 401},
                                  {"revoked", server.token("revoked", {{"*"}, {"*"}, {"*"}, {"*"}, true}), 401}};
   server.revoke("revoked");
