@@ -47,6 +47,39 @@ class TableFile(ProgramCase):
         self.assertIn('orders', member.run('del', 'customers', 2))
         self.assertIn('2.5', member.run('sql', 'SELECT * FROM "orders.sales"'))
 
+    def restarted(self, member, row, edits):
+        member.close()
+        return self.member('data', '--tables',
+                           self.file('t.json', json.dumps({'t': {'key': 'i32', 'row': row, **edits}})))
+
+    def two_prices(self):
+        file = self.file('t.json', '{"t": {"key": "i32", "row": {"price": "i32", "next": "i32"}}}')
+        member = self.member('data', '--tables', file)
+        member.run('migrate')
+        member.run('put', 't', 1, '{"price": 1, "next": 2}')
+        return member
+
+    def test_put_stores_no_other_row_while_a_removal_waits(self):
+        edits = {'edits': [{'removed': 'next', 'type': 'i32', 'position': 2}]}
+        member = self.restarted(self.two_prices(), {'price': 'i32'}, edits)
+        self.assertIn('migrate', self.refusal('put', '-c', member.address, 't', 1, '{"price": 3, "next": 4}'))
+        self.assertEqual(json.loads(member.run('get', 't', 1)), {'price': 1, 'next': 2})
+        self.assertIn('?typed', member.http('GET', '/tables/t/1')[1])
+
+    def test_a_field_takes_the_name_of_another_by_the_advice(self):
+        member = self.two_prices()
+        member.close()
+        renamed = {'renamed': 'next', 'to': 'price'}
+        file = self.file('t.json', json.dumps({'t': {'key': 'i32', 'row': {'price': 'i32'}, 'edits': [renamed]}}))
+        said = self.refusal('serve', member.directory, '--listen', member.address, '--tables', file)
+        self.assertIn('Remove price alone', ' '.join(said.split()))
+        removed = {'removed': 'price', 'type': 'i32', 'position': 1}
+        member = self.restarted(member, {'next': 'i32'}, {'edits': [removed]})
+        member.run('migrate')
+        member = self.restarted(member, {'price': 'i32'}, {'edits': [{'finished': 'removed_price'}, renamed]})
+        member.run('migrate')
+        self.assertEqual(json.loads(member.run('get', 't', 1)), {'price': 2})
+
     def test_the_subcommands_for_a_stopped_member_take_the_file(self):
         member = self.shop()
         member.close()

@@ -38,7 +38,12 @@ Reply value_of(const Exchange& exchange, const ReadTxn& txn) {
     return make_reply(named.error());
   const auto value = txn.table(exchange.target.second).get(exchange.target.rest);
   if (txn.error()) return make_reply(*txn.error());
-  if (!value) return make_reply(Error(Errc::not_found, "there is no such key"));
+  if (!value) {
+    return make_reply(
+        Error(Errc::not_found, detail::CatalogView(txn).declared().contains(exchange.target.second)
+                                   ? "there is no such stored key. For a key of the declared type, add `?typed`"
+                                   : "there is no such key"));
+  }
   const std::string tag = etag(*value);
   const std::string wanted = exchange.header("If-Match");
   if (!wanted.empty() && !matches(*value, wanted, Compare::strong)) return condition_failed("the value has changed");

@@ -76,6 +76,25 @@ void apply_renames(detail::TypeTree& old, const detail::TypeTree& own, const det
   }
 }
 
+/// Returns advice if an edit renames a field to the name of another stored one. Removing the field that is gone would
+/// discard the very values that the edit means to keep.
+std::optional<std::string> rename_to_taken_name(const detail::TypeTree& old, const detail::TypeTree& own,
+                                                const detail::NameEdits& edits) {
+  const FieldNames wanted = names_in(own), taken = names_in(old);
+  const auto has = [](const FieldNames& names, const std::string& name) {
+    return place_of(names, name) < names.size();
+  };
+  for (const auto& [names, keeps_values] : edits) {
+    const auto& [from, to] = names;
+    if (!keeps_values || !has(taken, from) || !has(taken, to) || has(wanted, from)) continue;
+    return fmt::format(
+        "The stored rows have both {0} and {1}, so {0} cannot be renamed yet. Remove {1} alone, migrate, and replace "
+        "that edit with the finished one. Then rename {0}",
+        from, to);
+  }
+  return std::nullopt;
+}
+
 /// Gives each field that `own` lacks the name of a new one that could hold it, preferably the nearest.
 Renames guess_renames(detail::TypeTree& old, const detail::TypeTree& own, const FieldFits& fits) {
   Renames renames;
@@ -220,6 +239,7 @@ std::string advice_on_edits(const detail::TableDeclaration& table, const detail:
   if (!old || !own || old->kind != own->kind || (old->kind != "struct" && old->kind != "named") ||
       meaning.find("(outer") != std::string_view::npos)
     return std::string(last_resort);
+  if (const auto taken = rename_to_taken_name(*old, *own, table.name_edits)) return *taken;
   // A further edit could hide a mistake in the declared ones, and even discard a field that was only renamed.
   const bool has_edits = &format != &table.formats.back() && (&format)[1].is_edit;
   apply_renames(*old, *own, table.name_edits);

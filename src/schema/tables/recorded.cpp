@@ -238,7 +238,7 @@ Result<StoredRange> RecordedTable::select_key(std::optional<std::string_view> ke
   const Bytes stored_empty_text(1, '\0');
   if (!start || (is_one_text && start->bytes == stored_empty_text)) {
     return fail(Errc::invalid_argument,
-                fmt::format("{} is no key of {}, nor the first parts of one. Its keys have the type {}{}",
+                fmt::format("{} is no key of {}, nor the first parts of one. Its keys are stored as {}{}",
                             is_json ? printable(key->substr(0, key_bytes_max)) : in_quotes(*key), range.table,
                             range.is_index ? stored->key_type : parts_->stored.key_type,
                             start ? "" : ". " + start.error().message()));
