@@ -200,7 +200,7 @@ void CellReader::read_json(const TypePlace& place, std::string_view subject, Jso
   };
   const encoding::ValueSource source{
       .subject = subject,
-      .sender = how_.has_stored_numbers ? encoding::Sender::stored_numbers : encoding::Sender::operator_,
+      .sender = how_.has_stored_numbers ? encoding::Sender::stored_numbers : encoding::Sender::correction,
       .read_spelling = spelling,
       .normalized_name = normalized_name};
   const auto done = encoding::encode_json(place, value, source, out);

@@ -66,7 +66,7 @@ bool write_field(const Column& field, const Datum& value, ValueWriter& out) {
   if (!field.read_bytes(value, bytes)) return false;
   if (field.kind == Column::Kind::json) {
     const Result<Bytes> encoded =
-        encoding::encode_word(field.type, bytes, {.subject = field.name, .sender = encoding::Sender::operator_});
+        encoding::encode_word(field.type, bytes, {.subject = field.name, .sender = encoding::Sender::correction});
     if (!encoded) refuse(encoded.error().message());
     return out.encoded(*encoded), true;
   }

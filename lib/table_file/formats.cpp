@@ -41,7 +41,7 @@ Bytes default_in(const Object& edit, const TypeTree& field) {
   if (field.kind == "optional" && !edit.find("default")) return Bytes(no_value);
   const JsonView given = edit.at("default");
   const auto value =
-      encoding::encode_json(field, given, {.subject = "the default", .sender = encoding::Sender::operator_});
+      encoding::encode_json(field, given, {.subject = "the default", .sender = encoding::Sender::correction});
   if (!value) throw Mistake(given, value.error().message());
   return recoded(field, *value);
 }

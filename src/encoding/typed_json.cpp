@@ -407,7 +407,7 @@ Result<KeyStart> key_of_word(const TypeTree& stored, std::string_view word, bool
   const TypeTree type = is_last ? stored : with_folded_texts(stored);
   if (auto key = key_of_plain_word(type, word, is_last)) return std::move(*key);
   // A number without a meaning, such as an invalid date, may be the key of a row that an operator wants to see or to correct.
-  const Result<Bytes> value = value_of_key_word(type, word, {.subject = "The key", .sender = Sender::operator_});
+  const Result<Bytes> value = value_of_key_word(type, word, {.subject = "The key", .sender = Sender::correction});
   if (auto key = value ? key_of_value(type, *value, is_last) : std::nullopt) return std::move(*key);
   return fail(Errc::invalid_argument, value ? "The key lacks a field" : value.error().message());
 }

@@ -19,6 +19,14 @@
 namespace flotilla::encoding {
 namespace {
 
+std::ptrdiff_t significant_digits(std::string_view number) {
+  number = number.substr(0, number.find_first_of("eE"));
+  const std::size_t first = number.find_first_of("123456789");
+  if (first == std::string_view::npos) return 0;
+  number = number.substr(first, number.find_last_of("123456789") + 1 - first);
+  return std::ssize(number) - std::ranges::count(number, '.');
+}
+
 using detail::TypesAround;
 using detail::TypeTree;
 
@@ -185,6 +193,9 @@ class JsonEncoder {
         std::abs(floating_of_text(digits).value_or(0)) >= 0x1p53)
       return mismatch("is a floating-point number, so it may have been rounded. Write all of its digits in a string");
     if (scalar.kind() == Kind::decimal) {
+      if (!has_stored_numbers() && source_.sender != Sender::correction && !number &&
+          significant_digits(digits) > std::numeric_limits<double>::digits10)
+        return mismatch("has more digits than a floating-point number keeps. Write all of them in a string");
       // A whole number is ambiguous. If the field used to be a plain integer, old clients and exports mean its smallest units.
       if (number.value_or(0) == 0 || scalar.type().scale == 0U || is_route())
         return succeeded(scalar.read(digits, *out_));
@@ -368,7 +379,7 @@ Result<Bytes> encode_known_fields(const detail::TypeTree& type, JsonView value, 
 }
 
 Result<void> encode_text(const Scalar& scalar, std::string_view text, Sender sender, ValueWriter& out) {
-  const bool may_be_stored = sender == Sender::operator_ || sender == Sender::stored_numbers;
+  const bool may_be_stored = sender == Sender::correction || sender == Sender::stored_numbers;
   if (!may_be_stored && scalar.kind() != Scalar::Kind::text && text.starts_with(stored_prefix))
     return fail(Errc::invalid_argument, scalar.expectation());
   return scalar.read(text, out);

@@ -27,7 +27,7 @@ enum class Sender : std::uint8_t {
   /// The client of a route. Its decimals may be whole numbers, but its structures must be objects, and its texts UTF-8.
   visitor,
   /// Corrections and imports, which may also give a number that has no meaning as "stored:N".
-  operator_,
+  correction,
   /// A program that has declared the type itself, or an export of a release before 2.0: see json_with_stored_numbers().
   stored_numbers,
 };

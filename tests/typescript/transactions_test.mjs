@@ -211,4 +211,9 @@ test('a row that is read and written keeps its bytes', async (context) => {
     all.add(JSON.stringify(first));
   }
   assert.equal(all.size, 10);
+  const first = await stored();
+  const { PlainDate, Instant, Duration } = globalThis.Temporal;
+  const temporal = [PlainDate.from('2026-02-01'), Instant.from('2026-02-01T10:00:00.000001Z'), Duration.from({ minutes: -1 })];
+  await client.transact((txn) => txn.put('samples', ref, sample(-Infinity).toSpliced(10, 3, ...temporal)));
+  assert.deepEqual(await stored(), first);
 });

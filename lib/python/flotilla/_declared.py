@@ -32,7 +32,8 @@ class RowConverter:
     """Converts the typed rows of one answer, in their order. A row without a `type` has that of the row before."""
 
     def __init__(self) -> None:
-        self._key = self._value = _same
+        self._key: Convert = _same
+        self._value: Convert = _same
 
     def convert(self, row: dict[str, Any]) -> tuple[Any, Any]:
         if "type" in row:
@@ -81,9 +82,9 @@ def _converter(type_: _Type, around: tuple[_Type, ...], is_field: bool = False) 
     """`around` are the enclosing structures and tuples, with the innermost last. A field is one of an object."""
     kind = type_.kind
     if kind in ("i", "u"):
-        return int if not type_.note else _same
+        return _same if type_.note else lambda value: int(value)
     if kind in ("f", "text", "bytes"):
-        return float if kind == "f" else _bytes
+        return (lambda value: float(value)) if kind == "f" else _bytes
     if kind == "outer":
         at = len(around) - 1 - int(type_.number)
         lazily = functools.cache(lambda: _converter(around[at], around[:at]))

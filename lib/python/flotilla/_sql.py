@@ -36,7 +36,8 @@ def _parameter(value: object) -> object:
     if isinstance(value, float) and not math.isfinite(value):
         raise ValueError(f"a statement cannot take the number {value}")
     if isinstance(value, datetime.timedelta):
-        raise TypeError("a duration in SQL is a number. Pass one in the right unit, such as its total_seconds()")
+        raise TypeError("a duration in SQL counts the unit of its column, which is microseconds in a table file. "
+                        "Pass that number, such as `duration // timedelta(microseconds=1)`")
     # SQLite converts a text to compare it with a column, but not with a sum.
     if isinstance(value, decimal.Decimal) and decimal.Decimal(f"{float(value):.15g}") == value:
         return float(value)

@@ -3,6 +3,7 @@
 Invariant: commit n of a transaction has the request id ID/n, and is sent only after the log has answered commit n - 1
 with a conflict. So at most one of them takes effect, and a rerun with the same id finds it.
 """
+import copy
 import contextlib
 import contextvars
 import functools
@@ -238,6 +239,11 @@ class Transacting:
                 # A conflict from before this attempt's reads is one that the log remembers of an earlier call.
                 if error.data[1] > attempt.index:
                     raise _Conflicted(error.data[0]) from None
+
+
+def fresh(args: Sequence[object], request_id: str | None) -> Sequence[object]:
+    """The id stands for the arguments as they were passed, so no attempt may see the changes of an earlier one."""
+    return args if request_id is None else copy.deepcopy(args)
 
 
 def compared_call(function: object, args: Sequence[object], name: str | None, has_id: bool) -> Compared:

@@ -20,7 +20,7 @@ from ._failover import Cluster, Timeout
 from ._sql import Rows
 from ._streams import Answer, Change, Source
 from ._tables import Row
-from ._transactions import Attempt, Writes, compared_call, timed_out
+from ._transactions import Attempt, Writes, compared_call, fresh, timed_out
 
 __all__ = ["Answer", "Change", "Client", "Conflict", "Denied", "Error", "OutcomeUnknown", "Row", "Rows", "SignIn",
            "Stream", "Transaction", "Unavailable"]
@@ -156,7 +156,7 @@ class Client:
         async def attempt(its: Attempt) -> T:
             try:
                 async with asyncio.timeout(its.seconds_left()) as limit:
-                    return await function(Transaction(its), *args)
+                    return await function(Transaction(its), *fresh(args, request_id))
             except TimeoutError:
                 if not limit.expired():
                     raise

@@ -20,7 +20,7 @@ from ._failover import Cluster, Timeout
 from ._sql import Rows
 from ._streams import Answer, Change, Source
 from ._tables import Row
-from ._transactions import Attempt, Writes, compared_call
+from ._transactions import Attempt, Writes, compared_call, fresh
 
 __all__ = ["Answer", "Change", "Client", "Conflict", "Denied", "Error", "OutcomeUnknown", "Row", "Rows", "SignIn",
            "Stream", "Transaction", "Unavailable"]
@@ -142,7 +142,7 @@ class Client:
         same `name`, which defaults to that of the function.
         """
         async def attempt(its: Attempt) -> T:
-            result = function(Transaction(its), *args)
+            result = function(Transaction(its), *fresh(args, request_id))
             if inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
                 raise TypeError("a transaction must end when its function returns. For `async def`, use flotilla.aio")
             return result

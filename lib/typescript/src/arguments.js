@@ -49,7 +49,7 @@ export function checkKey(key) {
 export function checkStatement(sql, args) {
   if (typeof sql !== 'string' || !Array.isArray(args)) throw new TypeError('a statement is a string with an array of arguments');
   // These would arrive as text, and silently match nothing.
-  if (args.some((one) => kindOf(one) === 'Date' || (typeof one === 'number' && !Number.isFinite(one)))) {
+  if (args.some((one) => /^(Date$|Temporal\.)/.test(kindOf(one)) || (typeof one === 'number' && !Number.isFinite(one)))) {
     throw new TypeError('an argument of a statement cannot be NaN, infinite or a Date. For a time, pass date.toISOString()');
   }
   // SQL would compare such a number with integers.

@@ -24,6 +24,7 @@ export function stringify(value) {
   const kind = kindOf(value);
   if (kind === 'Uint8Array') return `{"base64":"${/** @type {Uint8Array} */ (value).toBase64()}"}`;
   if (kind === 'Date') return `"${/** @type {Date} */ (value).toISOString()}"`;
+  if (/^Temporal\.(PlainDate|Instant|Duration)$/.test(kind)) return `"${value}"`;
   if (isCollection(value)) return `[${[...value].map(stringify).join(',')}]`;
   if (typeof value !== 'object' || kind !== 'Object') throw new TypeError(`an argument cannot be of the type ${kind}`);
   if ('toJSON' in value && typeof value.toJSON === 'function') return stringify(value.toJSON());

@@ -23,7 +23,7 @@ constinit thread_local bool is_in_hint = false;
 class HintedKeys final : public Commands::Keys {
  public:
   explicit HintedKeys(const Database& database) : catalog_(database.catalog()), txn_(database.read_applied(pairs_)) {}
-  virtual ~HintedKeys() = default;
+  ~HintedKeys() = default;
 
   std::uint64_t count() const noexcept { return count_; }
   void request() noexcept {

@@ -256,8 +256,9 @@ TEST_CASE("enumerators, UUIDs, decimals and large integers have texts at any dep
                       {R"("-.05")", R"("-0.05")"},
                       {R"("1E+3")", R"("1000.00")"},
                       {"1250", "It may be an amount"},
-                      {"-92233720368547758.08", R"("-92233720368547758.08")"},
-                      {"92233720368547758.08", "It must be from"},
+                      {R"("-92233720368547758.08")", R"("-92233720368547758.08")"},
+                      {R"("92233720368547758.08")", "It must be from"},
+                      {"1234567890123456.8", "It has more digits than"},
                       {"0.125", "It has more than 2"}});
   check_texts<std::int64_t>({{R"("9007199254740993")", R"("9007199254740993")"}, {R"("7")", "7"}});
   check_texts<double>({{R"("-Infinity")", R"("-Infinity")"}, {R"("1.5")", "It must be a number"}});

@@ -24,7 +24,8 @@ TABLES = {
 REF = '123e4567-e89b-12d3-a456-426614174000'
 SAMPLE = {'name': b'\xff', 'note': None, 'flag': True, 'tiny': -128, 'big': -2**63, 'huge': 2**64 - 1, 'weight': 0.1,
           'level': 0.0, 'price': decimal.Decimal('-12.50'), 'state': 'paid', 'due': '2026-02-01',
-          'seen': '2026-02-01T10:00:00.000001Z', 'delay': '-PT1M', 'tags': [None, 'ü', '7'], 'states': ['shipped', 'open'],
+          'seen': '2026-02-01T10:00:00.000001Z', 'delay': '-PT1M', 'tags': [None, 'ü', '7'],
+          'states': ['shipped', 'open'],
           'image': [0, 255], 'visits': {'b': '2026-01-02T00:00:00Z', 'a': '2026-01-01T00:00:00Z'},
           'votes': [[10, True], [9, False], [10, False]],
           'origin': [0, REF], 'line': ['1.00', '2026-02-01', [['2.00', '2026-02-02', []]]]}
@@ -76,6 +77,17 @@ class OneMember(TransactionCase):
         self.raised(ValueError, self.direct.transact, withdraw, 'a', 80)
         self.raised(TypeError, self.direct.transact, lambda txn: (withdraw(txn, 'a', 1), object()), request_id='r')
         self.assertEqual(self.cents(), 70)
+
+    def test_each_attempt_gets_the_arguments_of_the_request(self):
+        attempts = []
+
+        def take_last(txn, names):
+            attempts.append(names.pop())
+            withdraw(txn, 'a', 1)
+            if len(attempts) == 1:
+                store(self.client(self.served), 'a', 50)
+        self.direct.transact(take_last, ['first', 'second'], request_id='r')
+        self.assertEqual(attempts, ['second', 'second'])
 
     def test_mistakes_are_refused_and_change_nothing(self):
         async def asynchronous(txn):
@@ -235,7 +247,8 @@ class OneMember(TransactionCase):
             return results.pop(0)
         for result in results[:2]:
             self.assertIs(self.direct.transact(give), result)
-        self.assertIn('the result of the function', str(self.raised(TypeError, self.direct.transact, give, request_id='r')))
+        self.assertIn('the result of the function',
+                      str(self.raised(TypeError, self.direct.transact, give, request_id='r')))
         first = self.direct.transact(give, request_id='r')
         self.assertEqual(repr(self.direct.transact(give, request_id='r')), repr(first))
         self.assertEqual(self.cents(), 97)
