@@ -59,6 +59,8 @@ def is_header(file: str) -> bool:
 def plan(file: str, database: CompilationDatabase, alone: str) -> Run:
     options = ["--quiet", "--warnings-as-errors=*"]
     flags = [f"-I{ROOT / folder}" for folder in ("include", "lib", "src", "tests")]
+    if file.endswith("pp"):  # libclang may be too old to pass this on with a borrowed command
+        flags.append("-std=c++23")
     if is_header(file):  # a header declares names for others to use
         options.append("--checks=-misc-unused-using-decls,-misc-unused-alias-decls")
     # For a file that the build does not compile, libclang borrows the same command as clang-tidy.

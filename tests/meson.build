@@ -19,8 +19,9 @@
 # checked expression then ends its test case, which is also a failure.
 doctest_args = ['-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS']
 # With Clang 22, doctest names its functions by their lines, which repeat in a unity build.
-if cpp.get_id() == 'clang' and cpp.version().version_compare('>=22')
-  doctest_args += ['-DDOCTEST_COUNTER=__COUNTER__', '-Wno-c2y-extensions']
+# It also includes <ciso646>, about which the standard library warns.
+if cpp.get_id() == 'clang'
+  doctest_args += ['-DDOCTEST_COUNTER=__COUNTER__', '-Wno-c2y-extensions', '-Wno-cpp']
 endif
 # These four checks of UndefinedBehaviorSanitizer precede every memory access and take half of the tests' compile time.
 # The library is built with all checks, and AddressSanitizer still checks the memory accesses of the tests.
@@ -38,7 +39,8 @@ endif
 if get_option('unity') != 'on'
   doctest_args += '-Wno-shadow'  # a local name of a test may hide one of its fixtures
 endif
-test_main = static_library('test_main', 'support/main.cpp', dependencies: [doctest_dep])
+test_main = static_library('test_main', 'support/main.cpp', cpp_args: cpp.get_id() == 'clang' ? ['-Wno-cpp'] : [],
+                           dependencies: [doctest_dep])
 test_dep = declare_dependency(link_with: test_main, compile_args: doctest_args, dependencies: [doctest_dep],
   include_directories: [include_directories('.'), source_include])
 

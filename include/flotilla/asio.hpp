@@ -221,9 +221,6 @@ class AsioStream {
 //
 // The threads of db.streams() end at the right time. If you use those of a StreamMux of your own, call DB::close() first,
 // then close the mux, and destroy the DB last.
-//
-// GCC 12 destroys temporary aggregates in a co_await expression twice. To avoid this, write
-// `Subscribe users{.table = "users"};` on a line of its own.
 
 /// A call of a command: Call("put", "users", name, "admin").
 struct Call {

@@ -30,7 +30,8 @@ def rate_of(member: Member) -> float:
 def main() -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     with tempfile.TemporaryDirectory() as name, contextlib.ExitStack() as stack:
-        members = [stack.enter_context(Member(Program(path), Path(name) / str(at))) for at, path in enumerate(sys.argv[1:])]
+        members = [stack.enter_context(Member(Program(path), Path(name) / str(at))) for at,
+                   path in enumerate(sys.argv[1:])]
         for member in members:
             member.wait()
         listener = stack.enter_context(socket.create_server(('127.0.0.1', 0)))

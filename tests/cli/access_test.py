@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Who may use the port: every protocol and route, with each kind of configuration and caller.
 
-The arguments are the program `flotilla` and that of own_services.cpp. The test needs root, to act as another user and as
-another host.
+The arguments are the program `flotilla` and that of own_services.cpp. The test needs root, to act as another user and
+as another host.
 """
 import contextlib
 import itertools
@@ -29,7 +29,8 @@ GUARDED_ROUTES = set('''
     /status/tables/{table?} /status/timers /tables /tables/{table?}/{key?} /tables/{table?}/{key} /tables/{table}
     /transfer'''.split())
 SECRET, CERTIFICATE = ['--secret', 'secret'], ['--certificate', 'member.pem', '--key', 'member.key']
-# The options; who gets in without a credential over HTTP and Redis; and who does on the protocols of members and of Client.
+# The options; who gets in without a credential over HTTP and Redis; and who does on the protocols of members
+# and of Client.
 CONFIGURATIONS = {
     'nothing': ([], {'owner'}, {'owner'}),
     'token': (['--http-token', 'token'], set(), {'owner'}),
@@ -72,7 +73,8 @@ class Access(ProgramCase):
         with open(self.log, 'w') as log:
             process = subprocess.Popen(
                 [program or self.program.path, 'serve', f'data{self.port}', '--listen',
-                 f'{"0.0.0.0" if self.is_reachable else self.host}:{self.port}', '--advertise', self.operator[1], '--http',
+                 f'{"0.0.0.0" if self.is_reachable else self.host}:{self.port}', '--advertise', self.operator[1],
+                 '--http',
                  *([] if program else ['--redis']), *options], stdout=log, stderr=log)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
@@ -86,7 +88,8 @@ class Access(ProgramCase):
         client.settimeout(60)
         client.bind((OTHER_HOST if caller == 'other host' else self.host, 0))
         client.connect((self.host, self.port))
-        return ssl.create_default_context(cafile='ca.pem').wrap_socket(client, server_hostname=MEMBER) if encrypts else client
+        return ssl.create_default_context(cafile='ca.pem').wrap_socket(client,
+                                                                       server_hostname=MEMBER) if encrypts else client
 
     def ask(self, caller, request, encrypts=False):
         with self.connect(caller, encrypts) as client, contextlib.suppress(ConnectionResetError):
@@ -134,10 +137,12 @@ class Access(ProgramCase):
                 with self.subTest(configuration=name, caller=caller, encrypts=encrypts):
                     is_safe = encrypts or not has_certificate or caller != 'other host'
                     for token in tokens:
-                        self.assertEqual(self.status(caller, 'GET', '/tables', f'Authorization: Bearer {token}\r\n', encrypts),
+                        self.assertEqual(self.status(caller, 'GET', '/tables', f'Authorization: Bearer {token}\r\n',
+                                                     encrypts),
                                          200 if is_safe else 403)
                     if '--redis-password' in options:
-                        self.assertRegex(self.ask(caller, f'AUTH {password}\r\n', encrypts), 'OK' if is_safe else 'only over TLS')
+                        self.assertRegex(self.ask(caller, f'AUTH {password}\r\n', encrypts), 'OK'
+                                         if is_safe else 'only over TLS')
             with self.connect(callers[-1]) as client:
                 client.sendall(b'\5')
                 client.shutdown(socket.SHUT_WR)

@@ -61,7 +61,8 @@ class Callers(SchemaCase):
 
     def test_a_call_takes_names_and_shows_them(self):
         self.verb('call', 'save', 7, json.dumps(USER))
-        self.assertEqual(json.loads(self.verb('call', 'relocate', '{"city": "Rome", "user": 7}')), USER | {'city': 'Rome'})
+        self.assertEqual(json.loads(self.verb('call', 'relocate', '{"city": "Rome", "user": 7}')),
+                         USER | {'city': 'Rome'})
         self.assertEqual(json.loads(self.verb('call', 'relocate', '[7, "Oslo"]')), USER)
         self.assertIn('unknown field "town"; its fields are user, city',
                       self.refused('call', 'relocate', '{"town": "Rome", "user": 7}'))

@@ -168,10 +168,12 @@ class Values(RowsCase):
         for file, *meanings in (
                 ('id\tnote\n1\t\\N', ('--literal note', {'note': '\\N'}), ('--null \\N', {})),
                 ('id\tnote\n1\tC:\\new', ('--escapes no', {'note': 'C:\\new'}), (POSTGRES, {'note': 'C:\new'})),
-                ('id,total\n1,1250', ('--decimal .', {'total': '1250.00'}), ('--minor-units total', {'total': '12.50'})),
+                ('id,total\n1,1250', ('--decimal .', {'total': '1250.00'}),
+                 ('--minor-units total', {'total': '12.50'})),
                 ('id,note\n1,""', ('--format exact-csv', {}), ('--format plain-csv', {'note': ''})),
                 ('id,note\n1,\\x41', ('--literal note', {'note': '\\x41'}), ('--hex note', {'note': 'A'})),
-                ('{"id":1,"delay":60000}', ('--time-unit s', {'delay': 'PT16H40M'}), ('--time-unit ms', {'delay': 'PT1M'})),
+                ('{"id":1,"delay":60000}', ('--time-unit s', {'delay': 'PT16H40M'}),
+                 ('--time-unit ms', {'delay': 'PT1M'})),
                 ('id,total,level\n1,"12,50",59.913', ('--decimal level=.', {'total': '12.50', 'level': 59.913}),
                  ('--decimal level=,', {'total': '12.50', 'level': 59913}))):
             for option, wanted in meanings:

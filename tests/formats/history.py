@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""The spool, the lineage and the positions of release 1.2: their golden files, and a cluster with a member of 1.1.
+"""The spool, the lineage and the positions of release 1.2: their golden files.
 
-usage: history.py PROGRAM [--record | PROGRAM_OF_1.1]
+usage: history.py PROGRAM [--record]
 """
 import datetime
 import json
@@ -96,9 +96,4 @@ def check_golden(program, files):
 if __name__ == '__main__':
     with tempfile.TemporaryDirectory() as directory:
         arguments = Program(sys.argv[1]), pathlib.Path(directory)
-        if len(sys.argv) == 2:
-            check_golden(*arguments)
-        elif sys.argv[2] == '--record':
-            record(*arguments)
-        else:
-            check_beside_1_1(Program(sys.argv[2]), *arguments)
+        (record if sys.argv[2:] == ['--record'] else check_golden)(*arguments)

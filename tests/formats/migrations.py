@@ -144,7 +144,8 @@ class Golden:
                 (self.files / name / 'state').unlink()
                 shutil.rmtree(self.files / name / 'redo', ignore_errors=True)
                 out = self.files / f'{name}.replayed'
-                program(VERSIONS[name], SOON, self.files).run('replay', self.files / name, out, '--index', expected['index'])
+                program(VERSIONS[name], SOON, self.files).run('replay', self.files / name, out, '--index',
+                                                              expected['index'])
                 replayed = contents.of_file(out / 'state/data.mdb')
                 self.assertEqual(replayed['digest'], expected['digest'])
                 self.assertTrue(replayed == expected)
@@ -163,7 +164,8 @@ class Golden:
                     member.run('call', 'set_balance', number, 0)
                     expected[number] = 0
             if name == 'edited':
-                wait_until('the wrong index is refused', lambda: 'differs from' in said(member, 'call', 'count_city', 'Rome'))
+                wait_until('the wrong index is refused',
+                           lambda: 'differs from' in said(member, 'call', 'count_city', 'Rome'))
             member.run('migrate')
             self.assertEqual(dict(select(member, f'select key, balance from {table}')), expected)
             self.assertEqual(select(member, f"select key from {table} where name = 'name7'"), [[7]])

@@ -49,7 +49,8 @@ class Programs(unittest.TestCase):
 
         def compile_source(source):
             stem = f'examples/{source}'
-            self.run_program(*compiler, '-std=c++20', *WARNINGS, *ours, *INCLUDES, '-MD', '-c', f'{stem}.cpp', '-o', f'{stem}.o')
+            self.run_program(*compiler, '-std=c++20', *WARNINGS, *ours, *INCLUDES, '-MD', '-c', f'{stem}.cpp', '-o',
+                             f'{stem}.o')
 
         def link(name):
             objects = [f'examples/{source}.o' for source in programs[name]]

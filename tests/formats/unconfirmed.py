@@ -26,7 +26,8 @@ PORT = 17814
 
 def start(stack, files, host, **environment):
     addresses = ','.join(f'{one}:{PORT}' for one in HOSTS)
-    return stack.enter_context(Member(Program(sys.argv[1], environment), files / host, '--cluster', addresses, host=host, port=PORT))
+    return stack.enter_context(Member(Program(sys.argv[1], environment), files / host, '--cluster', addresses,
+                                      host=host, port=PORT))
 
 
 def balance(member, number):
@@ -83,7 +84,8 @@ class Golden(unittest.TestCase):
                 member.run('call', 'deposit', 4)
             for member in members:
                 self.assertEqual([balance(member, number) for number in range(1, 5)], [2, 2 + deposits, 30, 7])
-                wait_until('all is confirmed', lambda one=member: one.status()['confirmed_index'] == one.status()['applied_index'])
+                wait_until('all is confirmed',
+                           lambda one=member: one.status()['confirmed_index'] == one.status()['applied_index'])
                 self.assertEqual(member.status()['snapshots_installed'], 0)
             members[0].run('compare')
 

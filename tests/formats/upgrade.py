@@ -36,7 +36,8 @@ class Counter(threading.Thread):
                                            f'Idempotency-Key:{self.key}-{self.count}')
         if status in (503, 504):
             return False
-        require(json.loads(body) == {'result': f'\1{self.count + 1}'}, f'after {self.count}, the answer is {body}')
+        answers = {'result': True}, {'result': f'\1{self.count + 1}'}  # the second is that of 1.x
+        require(json.loads(body) in answers, f'after {self.count}, the answer is {body}')
         self.count += 1
         return True
 

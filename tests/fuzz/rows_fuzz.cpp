@@ -36,7 +36,7 @@ model::RecordedTable table_of() {
   return model::RecordedTable::make("t", encode(stored)).value();
 }
 
-void check(bool holds, std::string_view about) {
+void expect_that(bool holds, std::string_view about) {
   if (!holds) fmt::print(stderr, "{}\n", about), std::abort();
 }
 
@@ -54,7 +54,7 @@ template <class Key, class Value>
 Pair stored_pair(const Row& row) try {
   Key key{};
   Value value{};
-  check(decode_value(row.key, key) && decode_value(row.value, value), "a row is not of its type");
+  expect_that(decode_value(row.key, key) && decode_value(row.value, value), "a row is not of its type");
   return {encode_key(key), encode_value(value)};
 } catch (const std::out_of_range&) {  // a member refuses such a number for a date
   return {};
@@ -77,10 +77,11 @@ void round_trip(const Pair& pair, const Reading& first, Pair (*stored)(const Row
   Writing how{static_cast<Format>(choice % 4)};
   if (!first.recorded.empty()) how.recorded = first.recorded[0];
   std::string text;
-  check(begin_writing(how, text)(pair.first, pair.second, text).has_value(), "a row cannot be exported");
+  expect_that(begin_writing(how, text)(pair.first, pair.second, text).has_value(), "a row cannot be exported");
   std::vector<Row> again;
   const Result<void> done = read_rows(text, {.table = "t", .recorded = first.recorded}, again);
-  check(again.size() == 1 && stored(again[0]) == pair, text + (done ? "comes back changed" : done.error().message()));
+  expect_that(again.size() == 1 && stored(again[0]) == pair,
+              text + (done ? "comes back changed" : done.error().message()));
 }
 
 }  // namespace
@@ -98,9 +99,9 @@ extern "C" int LLVMFuzzerInitialize(int* count, char*** words) {
   const Sample sample{.name = "a", .seen = Time(), .tags = {"x", {}}, .votes = {{1, true}, {1, false}}};
   for (const Format format : {Format::json_lines, Format::csv, Format::plain_csv}) {
     std::string& text = seeds.emplace_back("\2\0"s);
-    check(begin_writing({format, table_of<Uuid, Sample>()}, text)(encode_key(Uuid()), encode_value(sample), text)
-              .has_value(),
-          "no seed");
+    expect_that(begin_writing({format, table_of<Uuid, Sample>()}, text)(encode_key(Uuid()), encode_value(sample), text)
+                    .has_value(),
+                "no seed");
   }
   return test::write_seeds(*count, *words, seeds);
 }

@@ -18,13 +18,13 @@ namespace {
 
 using namespace flotilla;
 
-void check(bool holds, std::string_view about) {
+void require_that(bool holds, std::string_view about) {
   if (!holds) fmt::print(stderr, "broken: {}\n", about), std::abort();
 }
 
 detail::TypeTree type_named(const std::string& meaning) {
   const auto type = detail::TypeTree::parse(meaning);
-  check(type && encoding::meaning_of(*type) == meaning, meaning);
+  require_that(type && encoding::meaning_of(*type) == meaning, meaning);
   return type.value();
 }
 
@@ -32,24 +32,27 @@ detail::TypeTree type_named(const std::string& meaning) {
 void check_row(const detail::TableDeclaration& table, Bytes row) {
   const detail::TypeTree key_type = type_named(table.key_meaning);
   const Bytes key = table_file::stored_key_of(key_type, table_file::zero_of(key_type));
-  if (table.was && table.was->new_key) check(table.was->new_key(table.was->old_key(key).value()) == key, "the old key");
+  if (table.was && table.was->new_key)
+    require_that(table.was->new_key(table.was->old_key(key).value()) == key, "the old key");
   for (const detail::FormatDeclaration& format : table.formats) {
     if (format.convert) {
-      check(format.is_lossy || !format.loses(row), "an edit loses something");
+      require_that(format.is_lossy || !format.loses(row), "an edit loses something");
       row = format.convert(row);
     }
-    check(format.canonical(row) == row, "a row has two encodings");
+    require_that(format.canonical(row) == row, "a row has two encodings");
     // The fields of a dropped reference may be wider than its keys.
     if (!table.add_all_keys || std::ranges::any_of(table.rules, &detail::RuleDeclaration::is_dropped)) continue;
-    std::vector<std::vector<Bytes>> lists(table.indexes.size() + table.rules.size());
-    table.add_all_keys(key, detail::with_tag(detail::tag_of_layout(format.layout), row), lists.data());
+    detail::RowKeys keys;
+    keys.of_indexes.resize(table.indexes.size());
+    keys.of_rules.resize(table.rules.size());
+    table.add_all_keys(key, detail::with_tag(detail::tag_of_layout(format.layout), row), keys);
     for (std::size_t at = 0; at < table.rules.size(); ++at) {
       if (!table.rules[at].prefix_of) continue;
       const auto index = std::ranges::find(table.indexes, table.rules[at].name, &detail::IndexDeclaration::name);
       std::vector<Bytes> prefixes;
-      for (const Bytes& rule_key : lists[table.indexes.size() + at])
-        prefixes.push_back(table.rules[at].prefix_of(rule_key));
-      check(prefixes == lists[index - table.indexes.begin()], "a removal would not find the row that refers to it");
+      for (const Bytes& rule_key : keys.of_rules[at]) prefixes.push_back(table.rules[at].prefix_of(rule_key));
+      require_that(prefixes == keys.of_indexes[index - table.indexes.begin()],
+                   "a removal would not find the row that refers to it");
     }
   }
 }
@@ -80,10 +83,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const Result<Commands> commands = model::table_file(text);
   if (!commands) {
     const std::string message = commands.error().message();
-    check(message.starts_with("line "), message);
+    require_that(message.starts_with("line "), message);
     const auto line = std::stol(message.substr(5));
-    check(line >= 1 && line <= 1 + std::ranges::count_if(text, [](char byte) { return byte == '\n' || byte == '\r'; }),
-          message);
+    require_that(
+        line >= 1 && line <= 1 + std::ranges::count_if(text, [](char byte) { return byte == '\n' || byte == '\r'; }),
+        message);
     return 0;
   }
   for (const auto& [name, table] : detail::Declarations::of(*commands).tables) {

@@ -18,11 +18,12 @@ namespace {
 using namespace flotilla;
 using Request = http::TransactionRequest;
 
-constexpr auto samples = model::table<std::pair<std::string, model::Uuid>, value_types::Sample>("samples");
+constexpr auto named_samples = model::table<std::pair<std::string, model::Uuid>, value_types::Sample>("samples");
 
 const Commands& fuzzed_program() {
-  static const Commands commands =
-      hotel::program().add(samples, model::sql.with({.time = std::chrono::seconds(1)})).add(model::writable(samples));
+  static const Commands commands = hotel::program()
+                                       .add(named_samples, model::sql.with({.time = std::chrono::seconds(1)}))
+                                       .add(model::writable(named_samples));
   return commands;
 }
 
@@ -65,7 +66,7 @@ std::unique_ptr<testing::Scratch> filled_database() {
   auto db = std::make_unique<testing::Scratch>(fuzzed_program());
   for (std::size_t at = 0; at < 3; ++at) serve(*db, Request::Kind::commit, seed_commits[at]);
   const ReadTxn txn = db->read();
-  if (samples(txn).empty()) std::abort();
+  if (named_samples(txn).empty()) std::abort();
   return db;
 }
 

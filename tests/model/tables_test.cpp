@@ -242,7 +242,8 @@ TEST_CASE("a loop over a temporary Result has its value") {
   const auto make = []() -> Result<std::vector<std::string>> {
     return std::vector<std::string>(3, std::string(50, 'x'));
   };
-  static_assert(!std::is_reference_v<decltype(make().value())> && !std::is_reference_v<decltype(*make())>);
+  static_assert(!std::is_reference_v<decltype(make().value())>);
+  static_assert(!std::is_reference_v<decltype(*make())>);
   std::string all;
   for (const std::string& one : make().value()) all += one;
   CHECK(all == std::string(150, 'x'));

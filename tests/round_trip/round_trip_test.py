@@ -135,7 +135,8 @@ class RoundTrip(RemoteCase):
         read = [[key.read, row.read] for key, row in rows]
         self.compare('Python', self.python.transact(lambda txn: txn.rows(table)), read, exactly)
         self.compare('Python, rows()', list(self.python.rows(table)), read, exactly)
-        self.compare('Python, get()', [[key.read, self.python.get(table, key.written)] for key, _ in rows], read, exactly)
+        self.compare('Python, get()', [[key.read, self.python.get(table, key.written)] for key, _ in rows], read,
+                     exactly)
         self.compare('TypeScript', self.script(table=table), [[key.script, row.script] for key, row in rows],
                      lambda pair: list(map(as_script, pair)))
         shown = [[key.json, row.json] for key, row in rows]

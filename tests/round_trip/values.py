@@ -63,7 +63,8 @@ def scalar(kind, dice):
         time = EPOCH + datetime.timedelta(microseconds=ticks)
         return text_value(f'{time.isoformat()[:19]}{places_of(time.microsecond)}Z', time)
     if kind == 'duration':
-        text, ticks = dice.choice([('PT0S', 0), ('PT0.000001S', 1), ('-PT1M30S', -90_000_000), ('PT48H', 172800 * 10**6),
+        text, ticks = dice.choice([('PT0S', 0), ('PT0.000001S', 1), ('-PT1M30S', -90_000_000),
+                                   ('PT48H', 172800 * 10**6),
                                    ('PT2562047788H54.775807S', 2**63 - 1)])
         return text_value(text, datetime.timedelta(microseconds=ticks))
     return text_value((state := dice.choice(list(State))).name, state)

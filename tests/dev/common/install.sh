@@ -8,7 +8,7 @@ test_packages=(curl e2fsprogs git lmdb-utils mount openssl python3)
 redis_packages=(redis-server redis-tools tcl)
 sanitizer_packages=(clang-22 libclang-rt-22-dev lld-22 llvm-22)  # a suppression names a function, which only llvm-symbolizer finds
 
-clang=clang-22
+clang='clang-22'
 
 # Prints the command for Clang. It gets the standard library of the g++ on the PATH, which may be newer than the system's.
 clang_for_cpp() { echo "${clang/clang/clang++} --gcc-install-dir=$(dirname "$(realpath "$(g++ -print-libgcc-file-name)")")"; }
@@ -122,7 +122,8 @@ install_linters() {
 # install_node_modules FOLDER: what its package-lock.json names.
 install_node_modules() {
   local version
-  version=$(node --version 2>/dev/null) && ! is_older "${version#v}" 26 || die "Put Node.js 26 or a later one on the PATH"
+  version=$(node --version 2>/dev/null) || version=v0
+  ! is_older "${version#v}" 26 || die "Put Node.js 26 or a later one on the PATH"
   [ "$1/node_modules/.package-lock.json" -nt "$1/package-lock.json" ] && return
   mkdir -p build
   npm --prefix "$1" ci --no-audit --no-fund >build/npm.log 2>&1 ||

@@ -18,6 +18,11 @@ namespace {
 using namespace flotilla;
 using Words = std::vector<std::string>;
 
+/// This is a template so that the linter, which has the present headers, can read the file.
+void set_found(auto& options, bool founds) {
+  if constexpr (requires { options.found; }) options.found = founds;
+}
+
 /// TIMES MILLISECONDS COMMAND ARGUMENT...: makes the calls at once, and returns their error codes.
 std::string call(DB& db, const Words& words) {
   const std::vector<std::string_view> args(words.begin() + 4, words.end());
@@ -59,7 +64,7 @@ int main(int count, char** words) {
   options.data_dir = words[1];
   if (count > 2) options.listen = words[2];
   if (count > 3) options.join = {words[3]};
-  options.found = count == 3;
+  set_found(options, count == 3);
   options.segment_bytes = 64u << 10;
   options.trailing_entries = 100;
   options.checkpoint_interval = std::chrono::hours(1);

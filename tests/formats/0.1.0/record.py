@@ -3,8 +3,8 @@
 
 usage: record.py SOURCES LIBRARY [FILE | --api-0]
 
-SOURCES is a checkout of commit 4d5f31a, and LIBRARY the libflotilla.a that was built from it. With --api-0, they are those of
-release 1.3.0, and this records api_0.tar.xz.
+SOURCES is a checkout of commit 4d5f31a, and LIBRARY the libflotilla.a that was built from it. With --api-0, they are
+those of release 1.3.0, and this records api_0.tar.xz.
 """
 import contextlib
 import pathlib
@@ -160,9 +160,11 @@ def record_api_0():
 
 
 def compile_with_0_1(name):
-    libraries = subprocess.check_output(['pkg-config', '--libs', 'fmt', 'lmdb', 'libxxhash', 'openssl'], text=True).split()
+    libraries = subprocess.check_output(['pkg-config', '--libs', 'fmt', 'lmdb', 'libxxhash', 'openssl'],
+                                        text=True).split()
     subprocess.check_call(['c++', '-std=c++20', '-Wall', '-Werror', '-DFLOTILLA_API=0', f'-I{sources}/include',
-                           f'-I{sources}/lib', HERE / f'{name}.cpp', library, *libraries, '-pthread', '-o', work / name])
+                           f'-I{sources}/lib', HERE / f'{name}.cpp', library, *libraries, '-pthread', '-o',
+                           work / name])
 
 
 def anonymous(entry):

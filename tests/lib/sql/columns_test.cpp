@@ -288,8 +288,8 @@ TEST_CASE_FIXTURE(Files, "sql: blobs are found and sorted by their bytes, in key
       CHECK(found("<") == std::vector(all.begin(), here));
       CHECK(found(">") == std::vector(here + 1, all.end()));
     }
-    CHECK(ask(txn, "SELECT count(*), min(typeof(b." + column + ")) FROM files a JOIN files b ON a.unindexed = b." +
-                       column) == "[9,'blob']");
+    CHECK(ask(txn, fmt::format("SELECT count(*), min(typeof(b.{0})) FROM files a JOIN files b ON a.unindexed = b.{0}",
+                               column)) == "[9,'blob']");
   }
   CHECK(plans(txn, "SELECT * FROM files WHERE key = x'00'", "search by key"));
   CHECK(plans(txn, "SELECT * FROM files WHERE preview > x'00'", "search by index by_preview"));

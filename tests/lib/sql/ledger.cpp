@@ -73,7 +73,7 @@ constexpr auto indexed = model::table<std::int64_t, Line>(
 constexpr auto links = model::table<Link, Nothing>("links");
 constexpr auto word_list = model::table<std::string, Nothing>("words");
 constexpr auto labels = model::table<std::int64_t, Label>("labels", index("by_text", &Label::album, &Label::text));
-constexpr auto files = model::table<model::Blob, File>("files");
+constexpr auto stored_files = model::table<model::Blob, File>("files");
 constexpr std::array awkward_names{model::table<std::string, Nothing>("Tags"),
                                    model::table<std::string, Nothing>("tags"),
                                    model::table<std::string, Nothing>("SQLite_tags")};
@@ -84,9 +84,9 @@ int main(int count, char** words) {
   using namespace ledger;
   flotilla::Commands commands = flotilla::standard_commands();
   commands.add(flotilla::redis::data_types().for_database());  // the tests start a member with all services
-  commands.add(lines, indexed, links, word_list, labels, files);
+  commands.add(lines, indexed, links, word_list, labels, stored_files);
   commands.add(model::import_into(lines)).add(model::import_into(indexed)).add(model::import_into(links));
-  commands.add(model::import_into(word_list)).add(model::import_into(labels)).add(model::import_into(files));
+  commands.add(model::import_into(word_list)).add(model::import_into(labels)).add(model::import_into(stored_files));
   for (const auto& table : awkward_names) commands.add(table).add(model::import_into(table));
   return flotilla::run_command_line(count, words, commands);
 }

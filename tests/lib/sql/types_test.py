@@ -118,7 +118,8 @@ class Types(LedgerCase):
         self.fill({'rate': rate, 'note': rate} for rate in rates)
         for expression, form in {
                 'rate': '#', 'rate + 0': '#', 'CAST(rate AS TEXT)': '#', "'$' || rate": '$#', 'quote(rate)': '#',
-                'group_concat(rate) OVER (PARTITION BY key)': '#', "replace(rate, 'x', '')": '#', 'substr(rate, 1)': '#',
+                'group_concat(rate) OVER (PARTITION BY key)': '#', "replace(rate, 'x', '')": '#',
+                'substr(rate, 1)': '#',
                 "printf('%s|%.4f|%f', rate, rate, rate)": '#|#|#00', "printf('%' || 's', rate)": '#',
                 'json_array(rate, rate * 1.0)': '[#,#0]', 'json_object(rate, rate)': '{"#":#}', 'json_quote(rate)': '#',
                 "json_set('{}', '$.a', rate)": '{"a":#}', 'json_group_array(rate) OVER (PARTITION BY key)': '[#]',
@@ -129,7 +130,8 @@ class Types(LedgerCase):
                    "coalesce(min(refund), 0) || '' FROM @ WHERE key = 1", '{"1":12.5000},[12.5000,null],NULL,0.00')
         self.keys('note = 8914858720.8691', '2')
         self.assertEqual(self.result('SELECT json(rate) FROM lines')['types'], ['text'])
-        self.check("SELECT printf('%,.2f|%+08.1f|%-6.0f|%6.1f|%.1f|%*s', -1234567.125, 2.25, 2.5, -0.04, NULL, 5, 1.50)",
+        self.check("SELECT printf('%,.2f|%+08.1f|%-6.0f|%6.1f|%.1f|%*s', "
+                   "-1234567.125, 2.25, 2.5, -0.04, NULL, 5, 1.50)",
                    '-1,234,567.13|+00002.3|3     |   0.0|0.0| 1.50')
 
     def test_a_double_is_spelled_with_the_digits_that_identify_it(self) -> None:
@@ -180,7 +182,8 @@ class Types(LedgerCase):
         for use in uses:
             self.refused(f'SELECT {use} FROM @ WHERE key = 2', "'1,250.00' is not a number")
         for key in range(3, 9):
-            self.refused(f'SELECT CAST(note AS REAL) FROM @ WHERE key = {key}', 'nullif' if key == 3 else 'not a number')
+            self.refused(f'SELECT CAST(note AS REAL) FROM @ WHERE key = {key}', 'nullif'
+                         if key == 3 else 'not a number')
         self.check("SELECT CAST(nullif(note, '') AS NUMERIC) FROM @ WHERE key = 3", 'None')
 
     def test_a_cast_keeps_the_number_or_is_refused(self) -> None:
@@ -193,7 +196,8 @@ class Types(LedgerCase):
                 "CAST('0.10000000000000001' AS REAL)": '0.1', 'CAST(NULL AS INTEGER)': 'None'}.items():
             self.check(f'SELECT {expression} FROM @', right)
         for expression, words in {
-                'CAST(weight AS INTEGER)': 'too large', 'CAST(-weight AS INTEGER)': 'too large', 'weight & 1': 'too large',
+                'CAST(weight AS INTEGER)': 'too large', 'CAST(-weight AS INTEGER)': 'too large',
+                'weight & 1': 'too large',
                 'CAST(9e999 AS INTEGER)': 'too large', f'CAST(CAST({2**63 - 1} AS REAL) AS INTEGER)': 'too large',
                 f"CAST('{2**63}' AS INTEGER)": 'too large', f"CAST('{2**63}' AS NUMERIC)": 'too large',
                 "printf('%d', weight)": 'too large', 'CAST(rebate * 10000 AS INTEGER)': 'too large',
@@ -217,7 +221,8 @@ class Types(LedgerCase):
             self.check(f'SELECT (most + most) / 2, least % -1, -7 / 2, -7 % 2, round(most), mod(most, 10), '
                        f'CAST(most AS REAL) * 2 > most FROM {numbers} LIMIT 1', f'{most},0,-3,-1,{most},7,1')
         self.refused('SELECT ? + 1', 'integer overflow', most)
-        self.refused('WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i * 2 FROM n) SELECT i FROM n LIMIT 70', 'overflow')
+        self.refused('WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i * 2 FROM n) SELECT i FROM n LIMIT 70',
+                     'overflow')
         self.check('SELECT 5.5 % 2, CAST(1e30 AS REAL) % 8, CAST(5.5 AS REAL) % 0', '1.5,0.0,None')
 
     def test_functions_of_times_take_the_spellings_that_comparisons_take(self) -> None:
