@@ -14,7 +14,7 @@ namespace {
 
 flotilla::Options options_for(const std::filesystem::path& directory, std::optional<std::size_t> write_buffer_bytes) {
   flotilla::Options options{.data_dir = directory};
-  if (write_buffer_bytes) options.write_buffer_bytes = *write_buffer_bytes;
+  if (write_buffer_bytes) options.write_buffer_bytes = write_buffer_bytes;
   return options;
 }
 
