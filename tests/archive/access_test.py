@@ -57,7 +57,7 @@ class Mistakes(HistoryCase):
         for table in 'user', 'users':
             said = self.program.attempt('log', self.served.archive, '--table', table, '--key', 99).stderr
             self.assertEqual('changes a table named' in said, table == 'user')
-        self.assertIn('type i32', self.refusal('log', self.served.archive, '--table', 'users', '--key', 'x'))
+        self.assertIn('stored as i32', self.refusal('log', self.served.archive, '--table', 'users', '--key', 'x'))
         self.assertIn('--table', self.refusal('log', self.served.archive, '--command', 'put'))
         self.assertIn('no archive', self.refusal('log', self.files, '--table', 't'))
 

@@ -118,7 +118,7 @@ class Verbs(ArchiveCase):
     def test_the_advice_for_the_other_members_restores_the_same_branch(self):
         member, time = self.forked()
         output = self.program.run('restore', member.archive, self.vacant('first'), '--time', time_text(time))
-        advice = re.search(r'others with (\S+) (.+) restored,', ' '.join(output.split()))
+        advice = re.search(r"restore them with (\S+) '(.+?)'", ' '.join(output.split()))
         self.assertEqual(self.restore(member.archive, *advice.groups()), self.position_in(output))
 
     def cold_copy(self):

@@ -163,7 +163,7 @@ class TypedRows(SchemaCase):
         member = self.filled('indexes')
         self.write(member, 'k')
         for key in '256', '-1', '1.5', 'a', '[1,2]', '[1,"a",3]', '{"room":"a"}', '{"flor":1}', '[1,':
-            self.assertIn('have the type struct(floor:u8,room:text)',
+            self.assertIn('stored as struct(floor:u8,room:text)',
                           self.refusal('ls', '-c', member.address, '--', 'things', key))
         self.assertIn('is no key of users', self.refusal('get', '-c', member.address, 'users', 2**31))
         self.assertIn('lacks parts', self.refusal('get', '-c', member.address, 'things', '1'))

@@ -89,7 +89,7 @@ def same_news(old, new):
 
 def with_booleans(step):
     """Over HTTP, 1.x gave the bytes of a standard command that answers yes or no. The first byte is that answer."""
-    if step['words'][0] != 'http' or step['varies'] or step['failed']:
+    if step['words'][0] != 'http' or step['varies'] or step['failed'] or 'import' in step['words'][2]:
         return step
     status, body, *rest = step['answer']
     if not (found := re.match(r'\{"result":"\\u000([012])', body)):

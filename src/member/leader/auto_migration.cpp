@@ -48,11 +48,15 @@ void AutoMigration::advance(const Leader& leader, const Begin& begin) {
 }
 
 bool AutoMigration::is_stuck(const Status::Step& step, const Leader& leader) {
+  // Only migrate() repeats a failed step. While a corrected program is being deployed, the step would fail on some members
+  // and not on others.
+  if (step.state == Status::Step::State::failed) {
+    efforts_.try_emplace(state::name_of(step));
+    return warn(step, step.failure), true;
+  }
   const auto at = efforts_.find(state::name_of(step));
   if (at == efforts_.end() || seen_applied_ < at->second.begun_by) return false;
   const Efforts& efforts = at->second;
-  // A step that failed before this member began to migrate gets another attempt, because the program may be corrected now.
-  if (step.state == Status::Step::State::failed && efforts.attempts > 0) return warn(step, step.failure), true;
   return (efforts.attempts > 0 || efforts.is_refused) && leader.now < efforts.retry_at;
 }
 

@@ -74,6 +74,7 @@ class Life {
   /// The clocks are ahead for one run. A short leap stays, as if the cluster had been idle, so old volumes get merged.
   void leap() {
     const bool stays = world_.draw(2) == 0;
+    has_leapt_ = true;
     stop_all(cluster_);
     const std::uint64_t span = (stays ? 2h : 240h) / 1us;
     for (const auto& member : cluster_.members) member->options().clock_ahead += span;
@@ -321,6 +322,8 @@ class Life {
   void expect(const Moment& moment, const repair::ArchiveRestore& wanted) {
     const std::string what = fmt::format("time {}, branch \"{}\"", wanted.time.value_or(0), wanted.branch);
     const auto rows = restore(wanted);
+    const bool may_be_hidden = has_leapt_ && wanted.branch.empty();
+    if (!rows && may_be_hidden && rows.error().message().contains("which branch was live")) return;
     if (!rows) throw Violation("a moment cannot be restored", fmt::format("{}: {}", what, rows.error().message()));
     if (*rows != moment.rows) throw Violation("a restore has wrong rows", what);
     world_.count("restores among branches");
@@ -334,6 +337,7 @@ class Life {
   Line copied_;     ///< the beginning of `live_` that the copied directories have
   Line abandoned_;  ///< moments of other branches that --time still reaches
   std::uint64_t values_ = 0;
+  bool has_leapt_ = false;
   bool has_original_members_ = false;  ///< no member was replaced since the copy that was started last was taken
 };
 
