@@ -87,7 +87,7 @@ Result<RestoredAccess> RestoredAccess::of(files::FileSystem& files, const std::f
     return true;
   };
   const auto add_consumer = [&](std::string_view name, std::string_view row) {
-    if (state::is_token_name(name) && state::decode_consumer(row)) access.consumers_.emplace_back(name);
+    if (state::suspension_of(state::consumers_table, name, row) != nullptr) access.consumers_.emplace_back(name);
     return true;
   };
   return each_row(state::tokens_table, add_token)
@@ -139,11 +139,15 @@ void RestoredAccess::restrict_user(const state::EffectOp& later) {
 
 std::vector<RestoredAccess::Change> RestoredAccess::changes() const {
   std::vector<Change> all;
+  const auto add_suspension = [&](std::string_view table, std::string_view key, std::string_view row) {
+    if (const state::Suspension suspend = state::suspension_of(table, key, row))
+      all.emplace_back([suspend, key](WriteTxn& txn) { suspend(txn, key); });
+  };
   for (const auto& token : tokens_) {
     if (token.second.is_restricted)
       all.emplace_back([&token](WriteTxn& txn) { state::restrict_token(txn, token.first, token.second.value); });
-    if (suspends_ && token.second.value && state::is_token_name(token.first))
-      all.emplace_back([&token](WriteTxn& txn) { state::suspend_token(txn, token.first); });
+    if (suspends_ && token.second.value)
+      add_suspension(state::tokens_table, token.first, encode_value(*token.second.value));
   }
   for (const std::string& key : ended_sign_ins_) {
     all.emplace_back([this, &key](WriteTxn& txn) {
@@ -158,8 +162,7 @@ std::vector<RestoredAccess::Change> RestoredAccess::changes() const {
         user.second.value ? void(users.put(user.first, *user.second.value)) : void(users.remove(user.first));
       });
     }
-    if (suspends_ && state::is_enabled_user(user.second.value.value_or("")))
-      all.emplace_back([&user](WriteTxn& txn) { state::suspend_redis_user(txn, user.first); });
+    if (suspends_ && user.second.value) add_suspension(state::redis_users_table, user.first, *user.second.value);
   }
   for (const std::string& name : consumers_)
     all.emplace_back([&name](WriteTxn& txn) { state::mark_restored(txn, name); });

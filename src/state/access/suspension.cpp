@@ -34,13 +34,20 @@ std::vector<std::pair<Bytes, Bytes>> take_rows(WriteTable& tokens, std::string_v
   return rows;
 }
 
-template <class Wanted>
-std::vector<Bytes> keys_in(WriteTxn& txn, std::string_view table, const Wanted& is_wanted) {
-  std::vector<Bytes> keys;
-  for (const auto [key, row] : txn.table(table).all()) {
-    if (is_wanted(key, row)) keys.emplace_back(key);
-  }
-  return keys;
+void suspend_token(WriteTxn& txn, std::string_view name) {
+  WriteTable tokens = txn.table(tokens_table);
+  const Bytes row(tokens.get(name).value());
+  tokens.put(suspended_key(name), row);
+  tokens.remove(name);
+}
+
+/// Switches the user off, as `ACL SETUSER NAME off` does.
+void suspend_redis_user(WriteTxn& txn, std::string_view name) {
+  WriteTable users = txn.table(redis_users_table);
+  const SuspendedUser user{std::string(name), Bytes(users.get(name).value())};
+  FLOTILLA_ASSERT(is_enabled_user(user.row));
+  users.put(name, switched_off(user.row));
+  txn.table(tokens_table).put(std::string(user_prefix) + detail::sha256(name), encode_value(user));
 }
 
 }  // namespace
@@ -54,32 +61,26 @@ std::string_view token_in_key(std::string_view key) {
   return is_token_name(key) ? key : std::string_view();
 }
 
-void suspend_token(WriteTxn& txn, std::string_view name) {
-  WriteTable tokens = txn.table(tokens_table);
-  const Bytes row(tokens.get(name).value());
-  tokens.put(suspended_key(name), row);
-  tokens.remove(name);
-}
-
 bool is_enabled_user(std::string_view row) {
   return row.substr(start_of_rules(row)).starts_with("on ");
 }
 
-void suspend_redis_user(WriteTxn& txn, std::string_view name) {
-  WriteTable users = txn.table(redis_users_table);
-  const SuspendedUser user{std::string(name), Bytes(users.get(name).value())};
-  FLOTILLA_ASSERT(is_enabled_user(user.row));
-  users.put(name, switched_off(user.row));
-  txn.table(tokens_table).put(std::string(user_prefix) + detail::sha256(name), encode_value(user));
+Suspension suspension_of(std::string_view table, std::string_view key, std::string_view row) {
+  if (table == tokens_table && is_token_name(key)) return suspend_token;
+  if (table == redis_users_table && is_enabled_user(row)) return suspend_redis_user;
+  if (table == consumers_table && is_token_name(key) && decode_consumer(row)) return mark_restored;
+  return nullptr;
 }
 
 const CommandFn& after_recovery() {
   static const CommandFn run = [](WriteTxn& txn, const Args& /*args*/) {
-    const auto is_named = [](std::string_view key, std::string_view /*row*/) { return is_token_name(key); };
-    const auto is_enabled = [](std::string_view /*name*/, std::string_view row) { return is_enabled_user(row); };
-    for (const Bytes& name : keys_in(txn, tokens_table, is_named)) suspend_token(txn, name);
-    for (const Bytes& name : keys_in(txn, redis_users_table, is_enabled)) suspend_redis_user(txn, name);
-    for (const Bytes& name : keys_in(txn, consumers_table, is_named)) mark_restored(txn, name);
+    std::vector<std::pair<Suspension, Bytes>> due;
+    for (const std::string_view table : {tokens_table, redis_users_table, consumers_table}) {
+      for (const auto [key, row] : txn.table(table).all()) {
+        if (const Suspension suspend = suspension_of(table, key, row)) due.emplace_back(suspend, key);
+      }
+    }
+    for (const auto& [suspend, key] : due) suspend(txn, key);
     return Bytes();
   };
   return run;

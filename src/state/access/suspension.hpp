@@ -19,11 +19,14 @@ std::string suspended_key(std::string_view token);
 /// Returns the name of the token whose row has this key, suspended or not. It is empty for other rows.
 std::string_view token_in_key(std::string_view key);
 
-void suspend_token(WriteTxn& txn, std::string_view name);
 /// Whether a row of redis_users_table lets its user sign in.
 bool is_enabled_user(std::string_view row);
-/// Switches the user off, as `ACL SETUSER NAME off` does. Requires: is_enabled_user().
-void suspend_redis_user(WriteTxn& txn, std::string_view name);
+
+/// Takes the row with this key out of use.
+using Suspension = void (*)(WriteTxn& txn, std::string_view key);
+/// Returns what suspends a token, switches a Redis user off, or marks a consumer. Returns nullptr for any other row, and for
+/// a token or a user that is out of use already.
+Suspension suspension_of(std::string_view table, std::string_view key, std::string_view row);
 
 /// The command of the entry that ends a recovery. Every program has it, but no caller can run it.
 inline constexpr std::string_view after_recovery_command = "__after_recovery";
