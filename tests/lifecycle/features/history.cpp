@@ -1,11 +1,12 @@
-// A consumer and restores, among outages of archives, crashes, replaced members, old copies and a leap of the clocks. The
-// consumer's copy and each restore must equal the model, and no restore may revive a token. This has a cluster of its own, because no other feature's model
-// can go back in time.
+// A consumer, restores and recoveries, among outages of archives, crashes, replaced members, old copies and a leap of the
+// clocks. The consumer's copy and each restore must equal the model, and no restore or recovery may revive a token. This has a
+// cluster of its own, because no other feature's model can go back in time.
 #include "db/consumers/event_pages.hpp"
 #include "journal/journal.hpp"
 #include "lifecycle/archived_cluster.hpp"
 #include "repair/archive_check.hpp"
 #include "repair/archive_restore.hpp"
+#include "repair/recover.hpp"
 #include "state/access/consumer_rows.hpp"
 #include "state/access/suspension.hpp"
 
@@ -147,6 +148,37 @@ class Life {
     go_on_from_fork();
   }
 
+  /// Two members are lost for good, and the third lacks their last writes and revocations.
+  void recover_cluster() {
+    cluster_.settle();
+    stop_all();
+    ArchivedMember& survivor = any();
+    copy_tree(survivor.options().data_dir, vacant("survivor"));
+    fs::remove_all(place("survivor") / "archive");
+    const Rows its_rows = rows_;
+    const std::set<std::string> its_tokens = tokens_;
+    cluster_.revive();
+    change_tokens();
+    write();
+    cluster_.settle();
+    stop_all();
+
+    const std::vector survivors{repair::examine(place("survivor"), {.for_recovery = true})};
+    ArchivedMember::require(repair::choose_survivor(survivors).and_then(
+        [&](std::size_t chosen) { return repair::recover(surroundings(), survivors, chosen); }));
+    fs::create_directories(vacant("nothing"));
+    for (const auto& member : cluster_.members)
+      install(*member, place(member.get() == &survivor ? "survivor" : "nothing"));
+    cluster_.revive();
+    check_recovered(its_rows, its_tokens);
+    rows_ = its_rows;
+    copied_ = 0;
+    // The consumer's unread events may be lost with the other members, so the operator follows the advice of the recovery.
+    cluster_.call(consumers_command, state::consumer_reset_args("reader"));
+    rebuild_copy();
+    begin_branch();
+  }
+
   /// Reads from whichever member has the next records, as a member does on behalf of a consumer.
   void consume() {
     cluster_.revive();
@@ -190,8 +222,16 @@ class Life {
     for (const auto& member : cluster_.members) cluster_.stop(*member, world_.draw(2) == 0 ? Stop::close : Stop::kill);
   }
 
+  datadir::Surroundings surroundings() {
+    return {.files = files::posix_file_system(), .random = cluster_.scheduler.random(), .prepare_ahead = false};
+  }
+
   void subscribe() {
     cluster_.call(consumers_command, state::consumer_creation_args("reader", {.tables = {"t"}}));
+    rebuild_copy();
+  }
+
+  void rebuild_copy() {
     const ReadTxn txn = cluster_.running().member().read().value();
     position_ = {txn.index(), txn.digest()};
     received_ = rows_;
@@ -210,13 +250,17 @@ class Life {
     }
   }
 
-  /// The receiver keeps its copy if a member accepts its position, and otherwise begins again.
-  void go_on_from_fork() {
+  void begin_branch() {
     cluster_.revive();
     cluster_.scheduler.run_for(500ms);
     branch_begin_ = moments_.size();
     cluster_.settle();
     tokens_ = working_tokens(cluster_.running().member().read().value());
+  }
+
+  /// The receiver keeps its copy if a member accepts its position, and otherwise begins again.
+  void go_on_from_fork() {
+    begin_branch();
     const bool is_accepted = std::ranges::any_of(cluster_.members, [&](const auto& member) {
       return member->member().storage().journal()->digest_at(position_.index).value_or(std::nullopt) ==
              position_.digest;
@@ -251,6 +295,29 @@ class Life {
     return names;
   }
 
+  static Rows rows_in(const ReadTxn& txn) {
+    Rows rows;
+    for (const auto [key, value] : txn.table("t").all()) rows.emplace(key, value);
+    return rows;
+  }
+
+  /// No member can tell which tokens were revoked in the lost entries, so all must wait for the operator.
+  void check_recovered(const Rows& rows, const std::set<std::string>& tokens) {
+    for (const auto& member : cluster_.members) {
+      const ReadTxn txn = member->member().read().value();
+      if (rows_in(txn) != rows) throw Violation("a recovery has wrong rows", member->host());
+      if (const auto working = working_tokens(txn); !working.empty())
+        throw Violation("a recovery leaves a token in use", *working.begin());
+      for (const std::string& token : tokens) {
+        if (!txn.table(state::tokens_table).contains(state::suspended_key(token)))
+          throw Violation("a recovery loses a token", token);
+        if (!tokens_.contains(token)) world_.count("revocations that a recovery has lost");
+      }
+      if (!txn.table(state::consumers_table).contains(state::restore_mark_key("reader")))
+        throw Violation("a recovery rewinds a consumer silently", "reader");
+    }
+  }
+
   /// Revocations on the moment's own branch must apply. Those on other branches may.
   void check_tokens(std::size_t moment, const ReadTxn& txn) {
     const std::set<std::string> working = working_tokens(txn);
@@ -274,7 +341,7 @@ class Life {
     const Moment& moment = moments_.at(number);
     constexpr std::size_t map_bytes = 4U << 20;
     const auto done = repair::restore_moment(
-        {.files = files::posix_file_system(), .random = cluster_.scheduler.random(), .prepare_ahead = false},
+        surroundings(),
         {.archive = place("merged"), .cluster = moment.cluster, .time = moment.time, .map_bytes = map_bytes},
         vacant("restored"));
     if (!done && has_leapt_ && done.error().message().find("which branch was live") != std::string::npos) return false;
@@ -283,9 +350,7 @@ class Life {
     const auto store =
         state::Store::open({.directory = place("restored") / "state", .map_size = map_bytes}, {}).value();
     const ReadTxn txn = store->read().value();
-    Rows rows;
-    for (const auto [key, value] : txn.table("t").all()) rows.emplace(key, value);
-    if (rows != moment.rows)
+    if (rows_in(txn) != moment.rows)
       throw Violation("a restore has wrong rows", fmt::format("it ends with entry {}", txn.index().value));
     check_tokens(number, txn);
     if (!txn.table(state::consumers_table).contains(state::restore_mark_key("reader")))
@@ -322,6 +387,7 @@ constexpr auto steps = std::to_array<std::pair<const char*, void (Life::*)()>>({
     {"directories are copied or put back", &Life::copy_or_go_back},
     {"the clocks leap", &Life::leap},
     {"the cluster is restored", &Life::restore_cluster},
+    {"the cluster is recovered", &Life::recover_cluster},
 });
 
 class History final : public Feature {
@@ -334,6 +400,7 @@ class History final : public Feature {
                 "positions that outlast a fork",
                 "positions of abandoned branches",
                 "revocations that outlast a restore",
+                "revocations that a recovery has lost",
                 "tokens that outlast a restore"};
     for (const auto& step : steps) expected.emplace_back(step.first);
   }
