@@ -48,6 +48,16 @@ bool is_of_earlier_rollback(const World& world, std::size_t restarted, const std
   return false;
 }
 
+/// Whether the member gets a wrong edit of a table's writes, while its present program has yet to build an index of that table.
+/// The others may build it while the member is down. Its start then has no keys to compare, so only their votes can show that it
+/// computes other ones. Requires: the member has applied all entries, if the edit changes writes.
+bool may_miss_build(World& world, std::size_t member, const Change& change) {
+  if (change.is_rollback || change.edit->verdict != Verdict::wrong || !change.edit->changes_writes) return false;
+  return std::ranges::any_of(world.cluster().status(member).steps, [&](const Status::Step& step) {
+    return step.kind == Status::Step::Kind::index && step.table == change.part->name;
+  });
+}
+
 /// Restarts a member with another program. If that is refused, the member runs its former program again.
 /// A member that `has_reported` a failed step must not replay that step with the corrected program.
 Result<void> install(World& world, std::size_t member, const Program& program, bool has_reported = false) {
@@ -91,7 +101,15 @@ Result<void> install(World& world, std::size_t member, const Program& program, b
     world.revive();
     return started;
   };
-  Result<void> started = restart(static_cast<Stop>(world.draw(must_be_current ? 2 : 3)));
+  const auto how = static_cast<Stop>(world.draw(must_be_current ? 2 : 3));
+  Result<void> started;
+  if (std::ranges::none_of(changes, [&](const Change& change) { return may_miss_build(world, member, change); })) {
+    started = restart(how);
+  } else if (const std::string why = world.outvoting_of(member, [&] { started = restart(how); }); !why.empty()) {
+    // The caller checks that the refusal names the edit, and follows its advice.
+    if (started) throw Violation("a member serves with a program whose keys were outvoted", why);
+    world.count("wrong keys refused after a missed build");
+  }
   if (!started && may_replay_differently &&
       (started.error() == Errc::stopped || says(started.error().message(), {"was not closed", "close it"}))) {
     world.count("remedy: close the former program first");

@@ -50,7 +50,11 @@ testing::ClusterOptions World::draw_options(std::uint64_t seed) {
   // A member that diverges repairs itself, so a later look at its data would miss that.
   options.on_event = [this](const MemberEvent& event) {
     if (event.kind != MemberEvent::Kind::diverged || !divergence_.empty()) return;
-    if (!is_changed_replay(event.text)) divergence_ = event.text;
+    if (is_changed_replay(event.text)) return;
+    // The outvoted member says it again at its next start.
+    if (!outvoting_.empty() && event.text.contains("when it last ran")) return;
+    const bool is_excused = !excused_words_.empty() && event.text.contains(excused_words_);
+    (is_excused ? outvoting_ : divergence_) = event.text;
   };
   const auto log = [this](LogLevel level, std::string_view line) {
     if (record_.is_verbose) fmt::print("      {}\n", line);
@@ -158,6 +162,13 @@ void World::revive() {
   for (const std::string& line : std::span(warnings_).subspan(earlier)) {
     if (is_changed_replay(line)) throw Violation("a program replays its own entries differently", line);
   }
+}
+
+std::string World::outvoting_of(std::size_t member, const std::function<void()>& work) {
+  excused_words_ = fmt::format("the data of 10.0.0.{}:7000 has differed from that of a majority", member + 1);
+  work();
+  excused_words_.clear();
+  return std::exchange(outvoting_, {});
 }
 
 void World::with_planned_crash(std::chrono::microseconds within, const std::function<void()>& work) {

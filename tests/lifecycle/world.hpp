@@ -79,6 +79,9 @@ class World {
   /// The warnings of all members since the last start().
   const std::vector<std::string>& warnings() const { return warnings_; }
 
+  /// Returns how the majority has outvoted this member during `work`, or an empty text. Only that is no violation.
+  std::string outvoting_of(std::size_t member, const std::function<void()>& work);
+
   /// Lets a member crash during the next call or migration.
   void plan_crash() { is_crash_planned_ = true; }
   /// Repeats a call under one request id until its outcome is known.
@@ -105,6 +108,8 @@ class World {
   std::array<std::uint64_t, member_count> starts_ = {};
   std::vector<std::string> warnings_;
   std::string divergence_;
+  std::string excused_words_;  ///< what an outvoting says while outvoting_of() runs; otherwise empty
+  std::string outvoting_;
   std::map<Index, std::uint64_t> digests_;
   Index newest_;
   std::uint64_t requests_ = 0;
