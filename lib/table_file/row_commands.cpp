@@ -26,17 +26,20 @@ struct WrittenTable {
 
 /// Until a renamed table has moved, tools use its old name.
 void add_corrections(Commands& commands, const WrittenTable& table, std::string_view name) {
-  commands.add(detail::put_row_command(name), 1, [table](WriteTxn& txn, const Args& args) -> Result<Bytes> {
-    if (args.size() != 2) return fail(Errc::invalid_argument, "use `flotilla put`");
-    table.put(detail::RowWriter(txn, table.name), args[0], args[1]);
-    return Bytes();
-  });
-  commands.add_removing(detail::remove_row_command(name), 1, [table](WriteTxn& txn, const Args& args) -> Result<Bytes> {
-    if (args.empty()) return fail(Errc::invalid_argument, "use `flotilla del`");
-    if (auto removed = detail::run_removal_by_stored_key(txn, args, table.name)) return *removed;
-    const Bytes key = stored_key_of(table.key, args[0]);
-    return detail::run_removal(txn, args, [&] { return detail::RowWriter(txn, table.name).remove(key); });
-  });
+  constexpr detail::RowCommands corrections{
+      .is_key = [](std::string_view /*key*/) { return true; },  // stored_key_of() refuses a wrong one
+      .put =
+          [](const void* written, WriteTxn& txn, std::string_view key, std::string_view row) {
+            const auto& own = *static_cast<const WrittenTable*>(written);
+            own.put(detail::RowWriter(txn, own.name), key, row);
+          },
+      .remove =
+          [](const void* written, WriteTxn& txn, std::string_view key) {
+            const auto& own = *static_cast<const WrittenTable*>(written);
+            const Bytes stored = stored_key_of(own.key, key);
+            return detail::RowWriter(txn, own.name).remove(stored);
+          }};
+  corrections.add_to(commands, name, detail::Closure(new WrittenTable(table)));
 }
 
 void add_import(Commands& commands, const WrittenTable& table) {

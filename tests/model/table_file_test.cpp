@@ -197,6 +197,18 @@ TEST_CASE("the default of an edit cannot change while its step runs") {
   life.upgrade(with_default("3"));
 }
 
+TEST_CASE("while the removal of a field waits, a correction stores the given row or is refused") {
+  Life life(tables(users(R"("price": "i32", "next": "i32")")), 3);
+  REQUIRE_OK(put(life, "users", 1, R"({"price": 1, "next": 2})"));
+  life.upgrade(tables(users(R"("price": "i32")", R"("edits": [{"removed": "next", "type": "i32", "position": 2}])")));
+  CHECK_SAYS(put(life, "users", 1, R"({"price": 3, "next": 4})"), "removed_next of users would discard a part");
+  REQUIRE_OK(put(life, "users", 2, R"({"price": 5, "next": 0})"));
+  CHECK(rows_of(life, "users") == R"(1{"price":1,"next":2}2{"price":5,"next":0})");
+  REQUIRE_OK(life.migrate(0));
+  REQUIRE_OK(put(life, "users", 1, R"({"price": 3})"));
+  CHECK(rows_of(life, "users") == R"(1{"price":3}2{"price":5})");
+}
+
 TEST_CASE("a refused start prints the edits for the file, and they work") {
   Life life(tables(users(R"-("name": "text", "price": "decimal(2)", "size": "i16")-")));
   REQUIRE_OK(put(life, "users", 1, R"({"name": "ann", "price": "1.50", "size": 3})"));

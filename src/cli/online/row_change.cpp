@@ -46,23 +46,6 @@ Result<Bytes> row_for_correction(const model::RecordedTable& table, const std::s
       .map([&](const Bytes& row) { return table.tagged(row); });
 }
 
-/// A member converts the row to its newest layout and back, so a waiting step that discards data would change it.
-/// After a failure, that conversion is how a correction is checked.
-Result<void> check_row_is_kept(Client& client, const std::string& table) {
-  const auto status = client.status();
-  if (!status) return fail(status.error());
-  const auto discarding = std::ranges::find_if(status->steps, [&](const Status::Step& step) {
-    return step.table == table && step.kind == Status::Step::Kind::layout && step.is_destructive;
-  });
-  const auto has_failed = [&](const Status::Step& step) {
-    return step.table == table && step.state == Status::Step::State::failed;
-  };
-  if (discarding == status->steps.end() || std::ranges::any_of(status->steps, has_failed)) return {};
-  return fail(Errc::invalid_argument,
-              fmt::format("the step to {} would discard a part of this row. Run `flotilla migrate` first",
-                          discarding->description()));
-}
-
 }  // namespace
 
 Result<RowChange> RowChange::of(Client& client, const std::string& table, const std::string& key,
@@ -77,7 +60,6 @@ Result<RowChange> RowChange::of(Client& client, const std::string& table, const 
   const auto encoded_key = key_for_correction(*types, key, row.has_value());
   if (!encoded_key) return fail(encoded_key.error());
   if (!row) return RowChange{command, {*encoded_key}, true};
-  if (auto kept = check_row_is_kept(client, table); !kept) return fail(kept.error());
   return row_for_correction(*types, *row).map([&](const Bytes& encoded_row) {
     return RowChange{command, {*encoded_key, encoded_row}, true};
   });

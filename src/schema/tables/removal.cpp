@@ -2,9 +2,12 @@
 #include <algorithm>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "flotilla/detail/row_writer.hpp"
 #include "flotilla/model/corrections.hpp"
 #include "flotilla/model/errors.hpp"
+#include "schema/declared/declared.hpp"
 #include "schema/declared/schema_access.hpp"
 #include "schema/tables/references.hpp"
 #include "state/txn/table_access.hpp"
@@ -24,6 +27,27 @@ RemovedRows sizes_of_recorded_tables(WriteTxn& txn) {
     if (known->stored.is_moving() && known->stored.step) sizes.tables.erase(known->stored.step->name);
   }
   return sizes;
+}
+
+/// A correction converts its row to the newest layout and back. So a lossy layout whose step has not begun would make it store
+/// another row than the given one. Requires: the row can be converted.
+Result<Bytes> check_row_is_kept(std::string_view table, std::string_view row) {
+  const TableDeclaration* const declared = state::find_table(state::running_program(), table);
+  if (declared == nullptr || !rules_in_force().refuses_all_lost_values) return Bytes();
+  const auto& formats = declared->formats;
+  const std::uint32_t tag = take_tag(row);
+  auto format = std::ranges::find(formats, tag, [](const auto& one) { return tag_of_layout(one.layout); });
+  if (format == formats.end()) return Bytes();
+  const state::StoredTable stored = state::stored_table(table);
+  for (Bytes value(row); ++format != formats.end(); value = format->convert(value)) {
+    if (!format->is_lossy || stored.offers(format->layout) || !format->loses(value)) continue;
+    return fail(Errc::invalid_argument,
+                fmt::format("the waiting layout {} of {} would discard a part of this row, so nothing was changed. Run "
+                            "`flotilla migrate` first. Or give the row as that layout leaves it, with 0 or an empty "
+                            "value in a removed field",
+                            format->layout, table));
+  }
+  return Bytes();
 }
 
 }  // namespace
@@ -49,11 +73,13 @@ std::optional<Result<Bytes>> run_removal_by_stored_key(WriteTxn& txn, const Args
 }
 
 void RowCommands::add_to(Commands& commands, std::string_view name, Closure table) const {
-  commands.add(put_row_command(name), 1, [*this, table](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+  auto replace = [*this, table, own = std::string(name)](WriteTxn& txn, const Args& args) -> Result<Bytes> {
     if (args.size() != 2 || !is_key(args[0])) return fail(Errc::invalid_argument, "use `flotilla put`");
+    // This comes first, because it finds out whether the row can be converted, and whether the voters agree on the table.
     put(table.get(), txn, args[0], args[1]);
-    return Bytes();
-  });
+    return check_row_is_kept(own, args[1]);
+  };
+  commands.add(put_row_command(name), 1, std::move(replace));
   auto run = [*this, table = std::move(table), own = std::string(name)](WriteTxn& txn,
                                                                         const Args& args) -> Result<Bytes> {
     if (auto removed = run_removal_by_stored_key(txn, args, own)) return *removed;
