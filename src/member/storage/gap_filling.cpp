@@ -159,10 +159,11 @@ void GapFilling::store(Attempt attempt, const SharedBytes& file) {
 
 void GapFilling::report(Status::Journal& status) const {
   status.missing_entries = covered_.missing_entries;
-  status.events_after = std::min(covered_.events_after, context_.data_dir.store().applied_index());
+  status.events_after = context_.data_dir.store().applied_index();
   // The result of the last scan is out of date if the archiver has noticed another gap since.
-  if (covered_.first_index && covered_.gaps == status.gaps)
-    status.first_index = std::min(status.first_index, covered_.first_index);
+  if (covered_.gaps != status.gaps) return;
+  status.events_after = std::min(status.events_after, covered_.events_after);
+  if (covered_.first_index) status.first_index = std::min(status.first_index, covered_.first_index);
 }
 
 }  // namespace flotilla::member
