@@ -17,6 +17,7 @@ namespace flotilla::lifecycle {
 namespace {
 
 constexpr std::string_view usage = R"(usage: lifecycle [OPTION...]
+Without an option, it also plays the rare stories that have failed before.
   --from SEED      the first seed (default: 1)
   --seeds COUNT    how many stories to play (default: one for each edit)
   --story ACTIONS  play only these actions, as a failure prints them
@@ -115,6 +116,44 @@ bool run(const Settings& settings) {
   return failed == 0;
 }
 
+struct RareStory {
+  std::uint64_t seed;
+  const char* actions;
+  const char* counted;  ///< shows that the story still reaches its case
+};
+
+constexpr auto rare_stories = std::to_array<RareStory>({
+    // The leader changes while the correction of a failed step is being deployed.
+    {700179, "items.begin:0 items.edit:5999 release.upgrade_all:9051 cluster.wait:3302", "migrations failed"},
+    {701021, "items.begin:0 items.edit:5159 release.upgrade:4034", "migrations failed"},
+    // An index is built again after a rollback, while a member restarts with a wrong function for it.
+    {701191,
+     "items.begin:0 crates.begin:0 items.write:5126 items.edit:1471 transactions.open:4514 transactions.commit:6838 "
+     "release.upgrade_all:9535 release.abandon:8574 release.step:5662",
+     "wrong keys refused after a missed build"},
+    {702231,
+     "items.begin:0 items.edit:3979 release.upgrade:920 release.upgrade:6841 release.abandon:8501 "
+     "release.upgrade_all:709",
+     "wrong keys refused after a missed build"},
+    {702416, "items.begin:0 items.edit:6613 release.roll_back:1434", "wrong keys refused after a missed build"},
+    // The only survivor has taken a snapshot in place of events that the consumer has not read.
+    {800157, "history.episode:7816", "recoveries that lose unread events"},
+});
+
+bool play_rare_stories(const Settings& settings) {
+  return std::ranges::all_of(rare_stories, [&](const RareStory& rare) {
+    last_words =
+        fmt::format("Repeat it with: {} --from {} --story '{}' --verbose\n", settings.program, rare.seed, rare.actions);
+    Record record;
+    const auto violation = play({rare.seed, parse_actions(rare.actions)}, record);
+    if (!violation && record.counts.contains(rare.counted)) return true;
+    fmt::print("FAILED: {}\n{}",
+               violation ? violation->what() : fmt::format("a rare story has not counted \"{}\"", rare.counted),
+               last_words);
+    return false;
+  });
+}
+
 }  // namespace
 }  // namespace flotilla::lifecycle
 
@@ -122,7 +161,8 @@ int main(int count, char** words) try {
   using namespace flotilla::lifecycle;
   std::setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);
   std::signal(SIGABRT, say_last_words);
-  return run(parse_settings({words, words + count})) ? 0 : 1;
+  const Settings settings = parse_settings({words, words + count});
+  return (count > 1 || play_rare_stories(settings)) && run(settings) ? 0 : 1;
 } catch (const std::invalid_argument& wrong) {
   fmt::print(stderr, "lifecycle: {}\n{}", wrong.what(), flotilla::lifecycle::usage);
   return 2;

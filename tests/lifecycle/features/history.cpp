@@ -151,8 +151,12 @@ class Life {
   /// Two members are lost for good, and the third lacks their last writes and revocations.
   void recover_cluster() {
     cluster_.settle();
+    std::map<std::string, bool> had_unread_events;
+    for (const auto& member : cluster_.members)
+      had_unread_events[member->host()] = member->journal().events_after <= acknowledged();
     stop_all();
     ArchivedMember& survivor = any();
+    const bool has_unread_events = had_unread_events.at(survivor.host());
     copy_tree(survivor.options().data_dir, vacant("survivor"));
     fs::remove_all(place("survivor") / "archive");
     const Rows its_rows = rows_;
@@ -173,10 +177,12 @@ class Life {
     check_recovered(its_rows, its_tokens);
     rows_ = its_rows;
     copied_ = 0;
-    // The consumer's unread events may be lost with the other members, so the operator follows the advice of the recovery.
     cluster_.call(consumers_command, state::consumer_reset_args("reader"));
-    rebuild_copy();
+    // A survivor that once took a snapshot may lack unread events. It says so, and advises to create the consumer again.
+    if (!has_unread_events) subscribe_again();
     begin_branch();
+    consume();
+    world_.count(has_unread_events ? "consumers that outlast a recovery" : "recoveries that lose unread events");
   }
 
   /// Reads from whichever member has the next records, as a member does on behalf of a consumer.
@@ -228,13 +234,19 @@ class Life {
 
   void subscribe() {
     cluster_.call(consumers_command, state::consumer_creation_args("reader", {.tables = {"t"}}));
-    rebuild_copy();
-  }
-
-  void rebuild_copy() {
     const ReadTxn txn = cluster_.running().member().read().value();
     position_ = {txn.index(), txn.digest()};
     received_ = rows_;
+  }
+
+  void subscribe_again() {
+    cluster_.call(consumers_command, state::consumer_removal_args("reader"));
+    subscribe();
+  }
+
+  Index acknowledged() {
+    const ReadTxn txn = cluster_.running().member().read().value();
+    return Index{state::consumer_in(txn.table(state::consumers_table).get("reader"), "reader").value().position};
   }
 
   void receive(const journal::Found& found) {
@@ -267,8 +279,7 @@ class Life {
     });
     world_.count(is_accepted ? "positions that outlast a fork" : "positions of abandoned branches");
     if (is_accepted) consume();
-    cluster_.call(consumers_command, state::consumer_removal_args("reader"));
-    subscribe();
+    subscribe_again();
     cluster_.settle();
   }
 
@@ -401,6 +412,7 @@ class History final : public Feature {
                 "positions of abandoned branches",
                 "revocations that outlast a restore",
                 "revocations that a recovery has lost",
+                "consumers that outlast a recovery",
                 "tokens that outlast a restore"};
     for (const auto& step : steps) expected.emplace_back(step.first);
   }
