@@ -50,7 +50,7 @@ struct Rollout {
   std::size_t target = 0;  ///< what the next upgrade of a member installs
   std::array<std::size_t, member_count> installed = {};
   bool may_have_steps = false;   ///< a step of the edit may have begun
-  bool has_early_write = false;  ///< a write came before its step, and the former program would not refuse it
+  bool has_early_write = false;  ///< a write came before its step, and the former program cannot judge it alike
 
   bool is_pending() const { return edit != base; }
   bool all_have(std::size_t version) const { return std::ranges::count(installed, version) == member_count; }

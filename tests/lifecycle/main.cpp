@@ -136,6 +136,11 @@ constexpr auto rare_stories = std::to_array<RareStory>({
      "release.upgrade_all:709",
      "wrong keys refused after a missed build"},
     {702416, "items.begin:0 items.edit:6613 release.roll_back:1434", "wrong keys refused after a missed build"},
+    // After a rollback, a member replays a write that only the newer program can judge.
+    {800780,
+     "logins.begin:1 logins.write:8283 logins.edit:3590 release.upgrade_all:7310 logins.write:9523 "
+     "release.roll_back:8519",
+     "snapshots after a changed replay"},
     // The only survivor has taken a snapshot in place of events that the consumer has not read.
     {800157, "history.episode:7816", "recoveries that lose unread events"},
 });

@@ -163,6 +163,15 @@ Result<Bytes> TablePart::put(World& world, std::size_t member, const Model& rows
     const Model before = meant;
     for (const auto& [id, facts] : as_seen_by(rollout.installed[member], rows)) meant[id] = facts;
     require_free_keys(before);
+    // A unique index lets a write that keeps its keys pass before its step. A program that lacks it cannot compute those keys.
+    const auto is_new = [&](const Order* order) {
+      return std::ranges::none_of(codes_[rollout.base].orders,
+                                  [&](const Order& old) { return old.index == order->index && !old.is_dropped; });
+    };
+    if (!rollout.may_have_steps && std::ranges::any_of(common_unique_indexes(), is_new)) {
+      rollout.has_early_write = true;
+      world.count("writes that pass an unbuilt unique index");
+    }
     world.count(rollout.is_mixed() ? "writes while programs differ" : "writes");
   } else if (true_duplicate(result.error(), rows)) {
     world.count("duplicates refused");
