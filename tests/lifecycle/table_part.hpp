@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "flotilla/model/transactions.hpp"
 #include "lifecycle/model.hpp"
 #include "lifecycle/world.hpp"
 
