@@ -1,490 +1,618 @@
-/* Votes, decisions and snapshots (docs/design.md, "Confirmed answers"). README.md lists the parameters and the assumptions. */
+/* Members run each entry as soon as it is in their log, and vote on its outcome. The leader counts the votes, and only what
+   it has confirmed is published. See README.md for the properties and the assumptions. run.sh declares the parameters. */
 
-#define N VOTERS
-#define MAJORITY (N / 2 + 1)
-#define EACH(k) for (k : 0 .. N - 1)
+#define SLOTS 4    /* member 3 exists only if the voters change to include it */
+#define CAPACITY 6 /* the largest LENGTH */
+
+/* An entry is 16 * term + kind. The kinds 1 to 6 are decisions, which fail the entry with that index. */
+#define COMMAND 7
+#define FIRST 8 /* begins a term */
+#define JOINT 9 /* begins a change of voters */
+#define FINAL 10 /* ends it */
+
+/* An outcome is a hexadecimal digit, and a list of votes has the first entry in its last digit. The digest of an entry covers
+   the effects of all entries up to it, but neither their terms nor their results. */
+#define USUAL 1        /* 2 and 3 are other effects */
+#define FAILED 4
+#define EMPTY 5        /* of an entry that is not a command */
+#define OTHER_RESULT 9 /* the usual effects with another result */
+#define UPTO(list, n) ((list) & ((1 << 4 * (n)) - 1))
+#define DIGEST(list, n) (UPTO(list, n) & 7829367) /* 0x777777 */
+#define OUTCOME(list, n) (((list) << 4 >> 4 * (n)) & 15)
+#define SAME_VOTE(x, y, n) (DIGEST(x, n) == DIGEST(y, n) && OUTCOME(x, n) == OUTCOME(y, n))
+
+typedef Member {
+  int votes;      /* for the entries up to `ran`. Each has a record in the redo log. */
+  int known;      /* the confirmed votes, up to `confirmed` */
+  byte log[CAPACITY + 1], size, synced, commit, term;
+  byte first;     /* a leader's first entry */
+  byte ran, confirmed, published;
+  byte acted;     /* the newest decision that it has acted on */
+  byte held;      /* the entry that it holds back */
+  byte unsure;    /* it may have lost votes up to this entry */
+  byte regain;    /* it refuses reads until it has published this entry, or the log has lost it */
+  byte admission; /* a new directory refuses them until it has published this one, which its log may not have yet */
+  bit runs, leads, damaged, late;
+
+  /* These follow from the fields above, and so add no states. */
+  byte matched;   /* its votes up to here are the confirmed ones */
+  byte decision;  /* the newest one in its log */
+  byte change;    /* the newest of JOINT and FINAL in its log, or 0 */
+  int quorums     /* bit s is set if the set s is a majority in its newest configuration */
+}
+
+typedef Report {
+  int votes;
+  byte term, acked, confirmed, acted, held, unsure;
+  bit complete
+}
+
+/* What a leader concludes from the reports about its first unconfirmed entry. This adds no states either. */
+typedef Tally {
+  byte majority, adopted; /* outcomes, or 0 */
+  bit may_commit, may_change, disputed, may_fail, needs_operator, all_report
+}
+
+Member m[SLOTS];
+Report report[SLOTS];
+Tally tally[SLOTS];
+byte wanted;
+byte terms, commands, wrong, results, crashes, restarts, power_losses, damages, losses, delays;
+bit probing;
+
+/* No member sees these. They hold the first answer for each index, the last command that the reads at each address have
+   shown, and the set of entries that have had a faulty run. */
+int history;
+byte history_size, history_log[CAPACITY + 1], shown[SLOTS], faulty;
+bit took_record, skipped, has_refused; /* only set for the goals that need them */
+
+hidden byte answers_kept, decisions_kept, blame_is_fair, reads_linearizable, reads_monotonic, not_stuck, goal_not_reached;
+hidden byte i, j, k, n, who, next, voters, heard, unknown, backers, ready, hopeless, vote[SLOTS];
+hidden int old_quorums, majorities;
+
+#define WHEN(condition, action) if :: (condition) -> action :: else fi
+#define CHECK(property, condition) property = (condition); assert(property)
+#define EACH(a) for (a : 0 .. SLOTS - 1)
 #define MIN(a, b) ((a) < (b) -> (a) : (b))
 #define MAX(a, b) ((a) > (b) -> (a) : (b))
-#define WHEN(test, action) if :: test -> action :: else -> skip fi
-#define PICK(variable, from, to) variable = from; do :: variable < to -> variable++ :: break od; skip
+#define IN(set, a) ((set) >> (a) & 1)
+#define COUNT(set) (IN(set, 0) + IN(set, 1) + IN(set, 2) + IN(set, 3))
+#define IS_QUORUM(a, set) IN(m[a].quorums, set)
 
-/* The goals. */
-#define DECIDED 1
-#define REOPENED 2
-#define CRASH_FAILED 3
-
-/* A member's data is the sequence of its outcomes, with one octal digit for each entry. A digest is a prefix of it. */
-#define FAILED 7
-#define LENGTH(data) (((data) > 0) + ((data) > 7))
-#define DIGEST(data, entry) ((data) & ((1 << 3 * (entry)) - 1))
-#define THEN(data, outcome) ((data) | (outcome) << 3 * LENGTH(data))
-#define BEGINS_WITH(data, start) (DIGEST(data, LENGTH(start)) == (start))
-#define CONFLICT(a, b) (!BEGINS_WITH(a, b) && !BEGINS_WITH(b, a))
-
-/* What a member reports. It is also the larger part of its state. */
-typedef Standing {
-  byte data;
-  byte first;     /* it has no votes for the entries before this one */
-  byte adopted;   /* an earlier entry for which it knows its digest, because a decision has chosen that */
-  byte confirmed;
-  byte abstains;  /* the entry that it will not run, or 0 */
-  byte epoch;     /* the number of decisions that it knows */
-  byte is_void    /* only in reports */
-}
-
-#define CHOOSE 1
-#define REOPEN 2
-#define FAIL 3
-typedef Decision { byte kind; byte entry; byte digest }
-
-typedef Snapshot {
-  byte data;      /* 0 if there is no snapshot */
-  byte confirmed; /* this and the next are its backing */
-  byte decision;
-  byte covered    /* only for BUG_SENDER_COVERS */
-}
-
-Standing own[N];
-byte logged[N];      /* the number of decisions in its log, which a restart does not lower */
-byte is_wrong[N];    /* it is outvoted, so it takes any snapshot */
-byte installing[N];
-Snapshot arriving[N];
-Standing delayed[N]; /* an earlier report, which other members may still take for the newest */
-byte delayed_set;    /* the members that have one */
-byte snapshots, restarts;
-Decision decided[DECISIONS + 1]; /* the first element stands for no decision */
-byte decisions;
-byte answered;       /* the longest data for which a caller has got an answer */
-
-/* The parameters of one step. They are 0 between two steps. */
-byte unheard, uses_delayed, other, upto;
-
-/* Scratch variables of one step. */
-hidden Standing view[N];
-hidden Snapshot offer;
-hidden Decision ruling;
-hidden byte counts[N], vote[N], gives_up[N], can_act[N], successors[N];
-hidden byte peer, third, turn, who, leader, sum, unknown, possible, possibles, disputed, parting, differs;
-hidden byte receivers, result, conflict, blocked, anew, moves, finished;
-hidden byte answers_kept, not_stuck, goal_not_reached;
-
-#define HAS(s, at) (s.first <= (at) && (at) <= LENGTH(s.data))
-#define BOTH_HAVE(a, b, at) (HAS(view[a], at) && HAS(view[b], at))
-#define EQUAL_AT(a, b, at) (BOTH_HAVE(a, b, at) && DIGEST(view[a].data, at) == DIGEST(view[b].data, at))
-#define SHARE(a, b, at) ((at) == 0 || EQUAL_AT(a, b, 2) || (at) == 1 && EQUAL_AT(a, b, 1))
-
-#define NEWEST(a) decided[own[a].epoch]
-#define SETTLES(d) (d.kind == CHOOSE || d.kind == FAIL)
-#define KNOWS(s, at) (HAS(s, at) || s.adopted == (at))
-#define HAS_NAMED_DATA(s, d) (KNOWS(s, d.entry) && DIGEST(s.data, d.entry) == d.digest)
-#define IS_VOID(a) (is_wrong[a] || installing[a] && !BUG_COUNTS_INSTALLING)
-#define OVERRULED_BY_DECISION(a) (SETTLES(NEWEST(a)) && \
-  (NEWEST(a).kind == CHOOSE && own[a].abstains && own[a].abstains <= NEWEST(a).entry || \
-   KNOWS(own[a], NEWEST(a).entry) && DIGEST(own[a].data, NEWEST(a).entry) != NEWEST(a).digest))
-/* Whether the newest decision of member a has chosen the data of member b. */
-#define IS_CHOSEN(a, b) (SETTLES(NEWEST(a)) && counts[b] && \
-  (HAS_NAMED_DATA(view[b], NEWEST(a)) || a != b && !BUG_KEEPS_LEADING && view[b].confirmed >= NEWEST(a).entry))
-#define MAY_RUN(a) (LENGTH(own[a].data) < ENTRIES && !is_wrong[a] && !installing[a] && !OVERRULED_BY_DECISION(a) && \
-  (own[a].abstains != LENGTH(own[a].data) + 1 || BUG_ABSTAINER_RUNS))
-
-/* ---- The rules. They change only scratch variables. ---- */
-
-inline copy_standing(to, from) {
-  to.data = from.data; to.first = from.first; to.adopted = from.adopted; to.confirmed = from.confirmed;
-  to.abstains = from.abstains; to.epoch = from.epoch; to.is_void = from.is_void
-}
-
-/* Tally::standing() */
-inline make_report(to, a) {
-  copy_standing(to, own[a]);
-  to.is_void = IS_VOID(a);
-  WHEN(OVERRULED_BY_DECISION(a), to.is_void = 1; to.confirmed = 0)
-}
-
-/* Fills `view` with what member a knows of each voter, and `counts` with Tally::counts(). */
-inline look(a) {
-  EACH(peer) {
-    if
-    :: peer != a && uses_delayed && (delayed_set >> peer & 1) -> copy_standing(view[peer], delayed[peer])
-    :: else -> make_report(view[peer], peer)
-    fi;
-    WHEN(peer != a && anew, view[peer].first = MAX(view[peer].first, view[peer].confirmed));
-    counts[peer] = !view[peer].is_void && !(unheard >> peer & 1) && (view[peer].epoch == own[a].epoch || BUG_ANY_EPOCH)
-  }
-}
-
-/* Tally::majority_index(): sets `result` if member a may confirm this entry. */
-inline may_confirm(a, at) {
-  sum = 1;
-  result = 0;
-  EACH(peer) {
-    WHEN(peer != a && counts[peer] && SHARE(a, peer, at), sum++; result = result || view[peer].confirmed >= at)
-  }
-  result = counts[a] && (result || sum >= MAJORITY)
-}
-
-/* Tally::overruled_by(): sets `differs` to the entry at which member b overrules member a, or to 0. */
-inline overruled_by(a, b) {
-  differs = own[a].abstains;
-  WHEN(BOTH_HAVE(a, b, 2) && !EQUAL_AT(a, b, 2), differs = 2);
-  WHEN(BOTH_HAVE(a, b, 1) && !EQUAL_AT(a, b, 1), differs = 1);
-  WHEN(a == b || !counts[b] || differs <= own[a].confirmed || differs > view[b].confirmed, differs = 0)
-}
-
-/* Tally::overruled_at(): sets `parting`. */
-inline find_parting(a) {
-  parting = (OVERRULED_BY_DECISION(a) -> NEWEST(a).entry : 0);
-  EACH(peer) {
-    overruled_by(a, peer);
-    WHEN(!parting, parting = differs)
-  }
-}
-
-/* Tally::backing_for(): sets `offer` to a snapshot of member a that ends at this entry. */
-inline make_offer(a, receiver, at) {
-  offer.data = DIGEST(own[a].data, at);
-  offer.confirmed = MIN(view[a].confirmed, at);
-  offer.decision = (IS_CHOSEN(a, a) -> own[a].epoch : 0);
-  offer.covered = 0;
-  WHEN(BUG_SENDER_COVERS && view[a].confirmed && CONFLICT(view[receiver].data, DIGEST(own[a].data, view[a].confirmed)),
-       offer.covered = LENGTH(view[receiver].data))
-}
-
-/* Tally::may_replace(): sets `result`. */
-inline may_replace(a, snapshot) {
-  find_parting(a);
-  WHEN(!parting, parting = own[a].abstains);
-  if
-  :: is_wrong[a] || BUG_NO_BACKING -> result = 1
-  :: else ->
-    if
-    :: parting ->
-      result = LENGTH(snapshot.data) >= parting &&
-               (snapshot.confirmed >= parting || OVERRULED_BY_DECISION(a) && snapshot.decision == own[a].epoch &&
-                                                 (logged[a] == own[a].epoch || BUG_IGNORES_LATER))
-    :: else ->
-      result = BEGINS_WITH(snapshot.data, own[a].data) || LENGTH(own[a].data) <= MAX(snapshot.confirmed, snapshot.covered)
-    fi
-  fi;
-  WHEN(!is_wrong[a] && !BUG_NO_BACKING && !BUG_TAKES_FAILED_RUN && SETTLES(NEWEST(a)) && LENGTH(own[a].data) < NEWEST(a).entry &&
-       NEWEST(a).entry <= LENGTH(snapshot.data) && snapshot.decision != own[a].epoch && snapshot.confirmed < NEWEST(a).entry,
-       result = 0);
-  WHEN(!is_wrong[a] && !BUG_NO_BACKING && !BUG_IGNORES_LATER && !parting && logged[a] != own[a].epoch &&
-       snapshot.confirmed < LENGTH(snapshot.data), result = 0);
-  for (turn : 1 .. snapshot.confirmed) { /* Backing::vote may be that of any entry */
-    result = result || HAS(own[a], turn) && DIGEST(own[a].data, turn) != DIGEST(snapshot.data, turn)
-  }
-  result = result && LENGTH(snapshot.data) >= LENGTH(own[a].data)
-}
-
-/* Confirming::holders(): sets `blocked` if member b cannot pass on its data, because no member installs an older state. */
-inline find_blocked(b) {
-  blocked = is_wrong[b] || unheard >> b & 1;
-  receivers = 0;
-  EACH(third) { receivers = receivers + (LENGTH(view[third].data) < view[b].abstains) }
-  WHEN(!BUG_BLOCKED_HOLDER && view[b].abstains && receivers < MAJORITY, blocked = 1)
-}
-
-/* Arbiter::reopening() */
-inline reopening(a) {
-  ruling.kind = (NEWEST(a).kind == CHOOSE -> REOPEN : 0);
-  ruling.entry = NEWEST(a).entry;
-  ruling.digest = NEWEST(a).digest;
-  EACH(peer) { WHEN(view[peer].abstains && IS_CHOSEN(a, peer), ruling.kind = REOPEN) }
-  EACH(peer) {
-    find_blocked(peer);
-    WHEN(!blocked && IS_CHOSEN(a, peer), ruling.kind = 0)
-  }
-}
-
-/* Tally::dispute() and rule_on(). The holders are tried in turn, beginning with `other`. */
-inline settling(a) {
-  disputed = own[a].confirmed + 1;
-  possible = (NEWEST(a).kind == REOPEN && NEWEST(a).entry == disputed -> NEWEST(a).digest : 0);
-  conflict = possible > 0;
-  unknown = 0;
-  sum = 0;
-  EACH(peer) {
-    vote[peer] = 0;
-    gives_up[peer] = 0;
-    WHEN(counts[peer] && (peer == a || SHARE(a, peer, disputed - 1) || view[peer].confirmed >= disputed - 1),
-         result = HAS(view[peer], disputed) || KNOWS(view[a], disputed) && SHARE(a, peer, disputed) ||
-                  possible && HAS_NAMED_DATA(view[peer], NEWEST(a));
-         vote[peer] = (result -> DIGEST(view[peer].data, disputed) : 0);
-         gives_up[peer] = view[peer].abstains == disputed);
-    unknown = unknown + (!vote[peer] && !gives_up[peer] && !BUG_IGNORES_ABSENT);
-    sum = sum + gives_up[peer]
-  }
-  result = possible; /* after a reopening, no other digest is possible */
-  possible = 0;
-  possibles = 0;
-  EACH(peer) {
-    turn = unknown;
-    EACH(third) {
-      turn = turn + (vote[third] == vote[peer]);
-      conflict = conflict || gives_up[third] || vote[peer] && vote[third] && vote[peer] != vote[third]
-    }
-    WHEN(vote[peer] && vote[peer] != possible && turn >= MAJORITY && (!result || vote[peer] == result), possible = vote[peer]; possibles++)
-  }
-  ruling.entry = disputed;
-  if
-  :: !conflict || unknown >= MAJORITY || possibles > 1 || disputed <= own[a].first && disputed != NEWEST(a).entry -> skip
-  :: else ->
-    if
-    :: N - sum < MAJORITY -> ruling.kind = FAIL; ruling.digest = THEN(DIGEST(own[a].data, disputed - 1), FAILED)
-    :: else ->
-      EACH(turn) {
-        peer = (other + turn) % N;
-        find_blocked(peer);
-        WHEN(!ruling.kind && !blocked && vote[peer] && (!possible || vote[peer] == possible), ruling.kind = CHOOSE; ruling.digest = vote[peer])
-      }
-    fi
-  fi
-}
-
-/* Arbiter::tick(): sets `ruling`, whose kind is 0 if the leader waits. */
-inline arbitrate(a) {
-  ruling.kind = 0;
-  if
-  :: SETTLES(NEWEST(a)) && NEWEST(a).entry > own[a].confirmed -> reopening(a)
-  :: else -> find_parting(a); WHEN(!parting && own[a].confirmed < ENTRIES, settling(a))
-  fi
-}
+#define KIND(a, n) (m[a].log[n] % 16)
+#define TERM(a, n) (m[a].log[n] / 16)
+#define LAST(a) (TERM(a, m[a].size) * 16 + m[a].size)
+#define SAME(a, b, n) (m[a].log[n] && m[a].log[n] == m[b].log[n])
+#define SHARED(a, b) (SAME(a, b, 1) + SAME(a, b, 2) + SAME(a, b, 3) + SAME(a, b, 4) + SAME(a, b, 5) + SAME(a, b, 6))
+#define SETTLED(a) MIN(m[a].commit, m[a].synced)
+/* Whether entry d is a decision that fails entry n. */
+#define FAILS(a, d, n) (KIND(a, d) < COMMAND && KIND(a, n) == COMMAND && (n == KIND(a, d) || SAME_COMMAND && KIND(a, d) < n && n < d))
 
 /* ---- The properties ---- */
 
-inline check_newest_decision() {
-  answers_kept = !SETTLES(decided[decisions]) || !CONFLICT(answered, decided[decisions].digest);
-  assert(answers_kept)
-}
-
-inline confirm(a, at) {
-  own[a].confirmed = at;
-  answers_kept = !CONFLICT(answered, DIGEST(own[a].data, at));
-  assert(answers_kept);
-  answered = MAX(answered, DIGEST(own[a].data, at));
-  check_newest_decision();
-  goal_not_reached = !(own[a].epoch == decisions && at >= NEWEST(a).entry &&
-    (GOAL == DECIDED && NEWEST(a).kind == CHOOSE ||
-     GOAL == REOPENED && decisions == 3 && decided[2].kind == REOPEN && CONFLICT(answered, decided[1].digest) ||
-     GOAL == CRASH_FAILED && answered == FAILED));
-  assert(goal_not_reached)
-}
-
-/* Sets `moves` if a member can run or confirm an entry, whoever leads, or if all have confirmed everything. */
-inline find_own_moves() {
-  moves = 0;
-  finished = 0;
-  EACH(who) {
-    look(who);
-    find_parting(who);
-    moves = moves || MAY_RUN(who) && !parting;
-    WHEN(own[who].confirmed < LENGTH(own[who].data), may_confirm(who, own[who].confirmed + 1); moves = moves || result);
-    finished = finished + (own[who].confirmed == ENTRIES)
-  }
-  moves = moves || finished == N
-}
-
-/* Finds out whether this leader can decide or heal a member, and to which members it may hand over. */
-inline find_leader_moves(a) {
-  look(a);
-  arbitrate(a);
-  can_act[a] = ruling.kind > 0;
-  successors[a] = 0;
-  find_parting(a);
-  EACH(who) { /* Healing::transfer_leadership() */
-    overruled_by(a, who);
-    WHEN(who != a && !is_wrong[who] &&
-         (is_wrong[a] || differs ||
-          OVERRULED_BY_DECISION(a) && IS_CHOSEN(a, who) ||
-          !parting && own[a].abstains && !BUG_BLOCKED_HOLDER && counts[who] && LENGTH(view[who].data) >= own[a].abstains),
-         successors[a] = successors[a] | 1 << who)
-  }
-  turn = LENGTH(own[a].data);
-  make_offer(a, a, turn);
-  EACH(who) { /* Healing::replace_database() */
-    WHEN(who != a && !is_wrong[a] && offer.data,
-         look(who); find_parting(who);
-         WHEN(is_wrong[who] || parting, may_replace(who, offer); can_act[a] = can_act[a] || result))
-  }
-}
-
-/* Requires: all members know all decisions, and nothing is on its way. If `anew` is set, the links have just come up, so
-   the reports begin at the last confirmed entry. */
-inline check_progress() {
-  find_own_moves();
+/* Member a confirms or publishes this outcome of an entry. */
+inline answer(a, index, outcome) {
   if
-  :: moves -> skip
-  :: else ->
-    EACH(leader) { find_leader_moves(leader) }
-    EACH(turn) { /* a hand-over helps if each possible successor does */
-      EACH(leader) {
-        result = successors[leader] > 0;
-        EACH(who) { result = result && (can_act[who] || !(successors[leader] >> who & 1)) }
-        can_act[leader] = can_act[leader] || result
-      }
-    }
-    EACH(leader) {
-      not_stuck = can_act[leader];
-      WHEN(!not_stuck, printf("nothing moves if member %d leads (new links: %d)\n", leader, anew));
-      assert(not_stuck)
-    }
+  :: index <= history_size ->
+     CHECK(answers_kept, OUTCOME(history, index) == outcome && history_log[index] == m[a].log[index])
+  :: else -> history_size++; history = history | outcome << 4 * (index - 1); history_log[index] = m[a].log[index]
+  fi;
+  for (k : 1 .. m[a].acted) { CHECK(decisions_kept, !FAILS(a, k, index) || outcome == FAILED) }
+  skip /* A d_step must not end with a loop. */
+}
+
+inline find_last_command(a, through) {
+  n = through;
+  do :: n > 0 && KIND(a, n) != COMMAND -> n-- :: else -> break od
+}
+
+#define SERVES_READS(a) (m[a].runs && !m[a].damaged && m[a].published >= MAX(m[a].regain, m[a].admission))
+/* Raft's ReadIndex: the leader has committed its first entry, and a majority knows no later term. */
+#define STAYS(a, b) ((m[b].runs && m[b].term <= m[a].term) << b)
+#define GIVES_READ_INDEX(a) (m[a].leads && m[a].commit >= m[a].first && \
+  IS_QUORUM(a, STAYS(a, 0) | STAYS(a, 1) | STAYS(a, 2) | STAYS(a, 3)))
+
+/* Tries a local read and a read barrier on every member. */
+inline check_reads() {
+  EACH(who) {
+    WHEN(GOAL_REGAINED && shown[who] && !SERVES_READS(who), has_refused = 1);
+    WHEN(SERVES_READS(who),
+         find_last_command(who, m[who].published);
+         WHEN(n < shown[who], printf("a read on %d no longer shows entry %d\n", who, shown[who]));
+         CHECK(reads_monotonic, n >= shown[who]);
+         shown[who] = n);
+    if
+    :: GIVES_READ_INDEX(who) ->
+       n = (BUG_BARRIER_AT_CONFIRMED -> m[who].confirmed : m[who].commit);
+       CHECK(reads_linearizable, n >= history_size);
+       EACH(j) {
+         WHEN(SERVES_READS(j) && (BUG_BARRIER_ENDS_AT_RUN -> m[j].ran : m[j].published) >= n,
+              CHECK(reads_linearizable, m[j].published >= history_size))
+       }
+    :: else
+    fi
+  }
+}
+
+/* ---- A member ---- */
+
+#define KEEP_VOTES(a, count) m[a].ran = count; m[a].votes = UPTO(m[a].votes, m[a].ran)
+#define KEEP_KNOWN(a, count) m[a].confirmed = count; m[a].known = UPTO(m[a].known, m[a].confirmed)
+inline add_vote(a, outcome) { m[a].votes = m[a].votes | (outcome) << 4 * m[a].ran; m[a].ran++ }
+
+/* Drops the pending entries after `kept`. The earlier votes stay, because their records are redone. */
+inline drop(a, kept) {
+  if
+  :: m[a].ran > kept ->
+     CHECK(answers_kept, kept >= m[a].published);
+     KEEP_VOTES(a, (BUG_DROP_RUNS_AGAIN -> m[a].published : kept))
+  :: else
+  fi;
+  WHEN(m[a].held > kept, m[a].held = 0)
+}
+
+inline cut_log(a, kept) {
+  drop(a, kept);
+  do :: m[a].size > kept -> m[a].log[m[a].size] = 0; m[a].size-- :: else -> break od;
+  m[a].synced = MIN(m[a].synced, kept);
+  WHEN(BUG_ACTS_EARLY && m[a].acted > kept, m[a].acted = 0);
+  m[a].unsure = MIN(m[a].unsure, kept);
+  WHEN(!BUG_BOUND_OUTLIVES_LOG, m[a].regain = MIN(m[a].regain, kept))
+}
+
+inline append(a, entry) {
+  m[a].size++;
+  m[a].log[m[a].size] = entry;
+  WHEN(!UNSYNCED, m[a].synced = m[a].size)
+}
+
+/* A member forgets the confirmations that it could not use yet. Its reports do not show them, so an operator might skip
+   their entry. */
+inline enter_term(a, new_term) {
+  if
+  :: m[a].term < new_term ->
+     m[a].term = new_term; m[a].leads = 0; m[a].first = 0; m[a].synced = m[a].size;
+     WHEN(!BUG_KEEPS_CONFIRMATIONS, KEEP_KNOWN(a, m[a].published); m[a].matched = m[a].published)
+  :: else
   fi
+}
+
+inline find_majorities(set) {
+  majorities = 0;
+  for (k : 0 .. 15) { majorities = majorities | (2 * COUNT(k & set) > COUNT(set)) << k }
+}
+
+inline read_log(a) {
+  m[a].decision = 0;
+  m[a].change = 0;
+  for (i : 1 .. m[a].size) {
+    WHEN(KIND(a, i) < COMMAND, m[a].decision = i);
+    WHEN(KIND(a, i) >= JOINT, m[a].change = KIND(a, i))
+  }
+  if
+  :: m[a].change == 0 -> m[a].quorums = old_quorums
+  :: else -> find_majorities(wanted); m[a].quorums = (m[a].change == JOINT -> majorities & old_quorums : majorities)
+  fi
+}
+
+/* A member may know that one entry of a decision has failed and still have run the next, so it looks at each of them. */
+inline act_on_decisions(a) {
+  for (j : m[a].acted + 1 .. (BUG_ACTS_EARLY -> m[a].size : SETTLED(a))) {
+    if
+    :: KIND(a, j) < COMMAND ->
+       m[a].acted = j;
+       printf("  %d acts on decision %d\n", a, j);
+       for (i : KIND(a, j) .. (BUG_CHECKS_FIRST_FAILED -> KIND(a, j) : j)) {
+         if
+         :: FAILS(a, j, i) && i <= m[a].published -> CHECK(decisions_kept, OUTCOME(m[a].votes, i) == FAILED)
+         :: FAILS(a, j, i) && i > m[a].published && (OUTCOME(m[a].votes, i) != FAILED || BUG_ACTS_TWICE) -> drop(a, i - 1)
+         :: else
+         fi
+       }
+    :: else
+    fi
+  }
+}
+
+/* Runs the entries whose outcome does not depend on the program. */
+inline run_plain_entries(a) {
+  do
+  :: m[a].ran < m[a].size && !m[a].damaged ->
+     next = m[a].ran + 1;
+     n = (KIND(a, next) == COMMAND -> 0 : EMPTY);
+     for (j : 1 .. m[a].acted) { WHEN(FAILS(a, j, next), n = FAILED) }
+     if :: n -> add_vote(a, n) :: else -> break fi
+  :: else -> break
+  od;
+  WHEN(m[a].held <= m[a].ran, m[a].held = 0)
+}
+
+inline publish(a) {
+  n = 0;
+  do
+  :: n < MIN(m[a].ran, m[a].confirmed) && (UPTO(m[a].votes, n + 1) == UPTO(m[a].known, n + 1) || BUG_PUBLISHES_BY_INDEX) -> n++
+  :: else -> break
+  od;
+  m[a].matched = n;
+  do
+  :: m[a].published < m[a].matched && (m[a].published < m[a].commit || BUG_PUBLISHES_UNCOMMITTED) &&
+     (m[a].published < m[a].synced || BUG_PUBLISHES_UNSYNCED) ->
+     m[a].published++;
+     printf("  %d publishes entry %d as %d\n", a, m[a].published, OUTCOME(m[a].votes, m[a].published));
+     answer(a, m[a].published, OUTCOME(m[a].votes, m[a].published))
+  :: else -> break
+  od;
+  WHEN(m[a].unsure <= m[a].published, m[a].unsure = 0);
+  WHEN(m[a].regain <= m[a].published, m[a].regain = 0);
+  WHEN(m[a].admission <= m[a].published, m[a].admission = 0)
+}
+
+/* A report is complete if the member's log is known to be a prefix of the leader's, and includes all inherited entries. */
+inline send_report(a) {
+  report[a].term = m[a].term;
+  report[a].complete = TERM(a, m[a].synced) == m[a].term;
+  report[a].acked = (report[a].complete -> m[a].synced : 0);
+  n = (report[a].complete || BUG_REPORTS_STALE_ENTRIES -> (BUG_VOTES_UNSYNCED -> m[a].size : m[a].synced) : SETTLED(a));
+  report[a].votes = UPTO(m[a].votes, n);
+  report[a].confirmed = MIN(m[a].matched, n);
+  report[a].held = (m[a].held <= n -> m[a].held : 0);
+  report[a].acted = m[a].acted;
+  report[a].unsure = m[a].unsure
+}
+
+/* ---- The leader ---- */
+
+#define NEWEST_DECISION(a) (BUG_COUNTS_WHILE_DECIDING -> m[a].acted : m[a].decision)
+#define IS_CURRENT(a, b) (report[b].term == m[a].term || BUG_COUNTS_OLD_TERMS && report[b].term && report[b].term < m[a].term)
+#define COUNTS(a, b) (IS_CURRENT(a, b) && (report[b].acted == NEWEST_DECISION(a) || BUG_COUNTS_BEFORE_DECISION))
+#define NEXT_COMMIT(a) MAX(m[a].commit + 1, m[a].first)
+
+inline count_acknowledgements(a) {
+  backers = 0;
+  EACH(i) { backers = backers | (report[i].term == m[a].term && report[i].acked >= NEXT_COMMIT(a)) << i }
+  tally[a].may_commit = IS_QUORUM(a, backers)
+}
+
+/* Hashes of results are not chained, so a voter with the confirmed vote for the last entry may still differ at an earlier one. */
+inline weigh_change(a) {
+  ready = 0;
+  EACH(i) {
+    WHEN(COUNTS(a, i) && (report[i].confirmed >= m[a].size || BUG_CHANGE_IGNORES_NEW_VOTERS ||
+         BUG_CHANGE_CHECKS_LAST_VOTE && SAME_VOTE(report[i].votes, m[a].known, m[a].size)),
+         ready = ready | 1 << i)
+  }
+  tally[a].may_change = m[a].confirmed == m[a].size && 2 * COUNT(ready & wanted) > COUNT(wanted) || BUG_CHANGE_AT_ONCE
+}
+
+/* A leader may act before any of the reports has arrived, so `majority`, `adopted` and `may_fail` do not exclude each other. */
+inline count_votes(a) {
+  next = m[a].confirmed + 1;
+  voters = (m[a].change == FINAL -> 0 : OLD) | (m[a].change -> wanted : 0);
+  heard = 0;
+  unknown = 0;
+  tally[a].all_report = 1;
+  EACH(i) {
+    vote[i] = 0;
+    if
+    :: !COUNTS(a, i) -> unknown = unknown | 1 << i
+    :: COUNTS(a, i) && report[i].confirmed >= next && !BUG_NO_ADOPTION ->
+       tally[a].adopted = OUTCOME(report[i].votes, next);
+       unknown = unknown | 1 << i
+    :: else ->
+       heard = heard | 1 << i;
+       /* A vote on top of a wrong digest says nothing about this entry. */
+       if
+       :: DIGEST(report[i].votes, next - 1) == DIGEST(m[a].known, next - 1) -> vote[i] = OUTCOME(report[i].votes, next)
+       :: else -> WHEN(BUG_BLAMES_LATER_ENTRY && OUTCOME(report[i].votes, next), vote[i] = 15)
+       fi;
+       WHEN(!report[i].complete && !vote[i] && !BUG_TRUSTS_INCOMPLETE || report[i].unsure >= next, unknown = unknown | 1 << i)
+    fi;
+    WHEN(m[i].runs && (!IN(heard, i) || m[i].late || !report[i].complete), tally[a].all_report = 0)
+  }
+  WHEN(BUG_IGNORES_SILENT, unknown = unknown & heard);
+  hopeless = !IS_QUORUM(a, unknown);
+  EACH(i) {
+    if
+    :: IN(voters & heard, i) ->
+       WHEN(report[i].held == next, tally[a].disputed = 1);
+       backers = 0;
+       EACH(j) {
+         WHEN(vote[i] && vote[j] == vote[i], backers = backers | 1 << j);
+         WHEN(vote[i] && vote[j] && vote[j] != vote[i] && IN(voters, j), tally[a].disputed = 1)
+       }
+       WHEN(IS_QUORUM(a, backers) && vote[i] != 15, tally[a].majority = vote[i]);
+       WHEN(IS_QUORUM(a, backers | unknown), hopeless = 0)
+    :: else
+    fi
+  }
+  tally[a].may_fail = tally[a].disputed && m[a].leads && (TERM(a, next) == m[a].term && !BUG_WAITS_IN_OWN_TERM || hopeless);
+  tally[a].needs_operator = tally[a].disputed && TERM(a, next) < m[a].term && !hopeless && unknown & voters && !tally[a].majority
+}
+
+inline take_stock(a) {
+  tally[a].majority = 0; tally[a].adopted = 0; tally[a].may_commit = 0; tally[a].may_change = 0;
+  tally[a].disputed = 0; tally[a].may_fail = 0; tally[a].needs_operator = 0; tally[a].all_report = 0;
+  WHEN(m[a].leads, count_acknowledgements(a));
+  if
+  :: (m[a].leads || BUG_FOLLOWERS_CONFIRM && m[a].runs) && m[a].commit >= m[a].first && m[a].acted == NEWEST_DECISION(a) ->
+     WHEN(m[a].confirmed < m[a].commit, count_votes(a));
+     WHEN(m[a].leads && wanted && m[a].change != FINAL, weigh_change(a))
+  :: else
+  fi
+}
+
+inline confirm(a, outcome) {
+  m[a].known = m[a].known | outcome << 4 * m[a].confirmed;
+  m[a].confirmed++;
+  answer(a, m[a].confirmed, outcome)
+}
+
+inline decide(a) {
+  CHECK(blame_is_fair, IN(faulty, m[a].confirmed + 1));
+  append(a, m[a].term * 16 + m[a].confirmed + 1)
 }
 
 /* ---- The steps ---- */
 
-inline end_step() { unheard = 0; uses_delayed = 0; other = 0; upto = 0 }
+#define me (_pid - 1)
+#define PEER(offset) ((me + offset) % SLOTS)
+#define ANY_PEER(condition) if :: condition(PEER(1)) -> pick = PEER(1) :: condition(PEER(2)) -> pick = PEER(2) \
+  :: condition(PEER(3)) -> pick = PEER(3) fi
+#define SUPPORTS(b) (m[b].runs && LAST(b) <= LAST(me))
+#define ELECTORS(x, y, z) (1 << me | x << PEER(1) | y << PEER(2) | z << PEER(3))
+#define ELECT(x, y, z) :: MAY_STAND && IS_QUORUM(me, ELECTORS(x, y, z)) && (!x || SUPPORTS(PEER(1))) && \
+  (!y || SUPPORTS(PEER(2))) && (!z || SUPPORTS(PEER(3))) -> pick = ELECTORS(x, y, z)
 
-inline pick_reports() {
+/* While `probing` is set, only the steps that make progress are possible. */
+#define MAY(used, limit) (used < limit && m[me].runs && !probing)
+#define HAS_ROOM(a) (m[a].size < LENGTH)
+#define MAY_STAND (MAY(terms, TERMS) && HAS_ROOM(me) && IN(CANDIDATES, me) && history_size >= ELECT_AFTER)
+#define MAY_SUFFER(used, limit) (MAY(used, limit) && IN(SHAKY, me))
+#define MAY_DIFFER(used, limit) (MAY(used, limit) && IN(DIFFERING, me) && MAY_RUN(me))
+#define MAY_RUN(a) (m[a].ran < m[a].size && !m[a].held && !m[a].damaged)
+
+#define LEADS_ME(b) (m[b].leads && m[me].runs && m[me].term <= m[b].term)
+#define HAS_ENTRY(b) (LEADS_ME(b) && SHARED(me, b) < m[b].size)
+#define HAS_NEWS(b) (LEADS_ME(b) && (m[me].term < m[b].term || m[me].confirmed < m[b].confirmed || \
+  m[me].commit < m[b].commit && SAME(me, b, m[me].commit + 1)))
+
+#define FETCHED (m[me].matched + 1)
+#define IS_OUTVOTED(a) (m[a].matched < MIN(m[a].ran, m[a].confirmed))
+#define NEEDS_RECORD (IS_OUTVOTED(me) || m[me].held == FETCHED && FETCHED <= m[me].confirmed && !BUG_HOLDER_TAKES_NOTHING)
+#define HAS_RECORD(b) (NEEDS_RECORD && m[b].ran >= FETCHED && !(TRIMS && m[b].published >= FETCHED) && \
+  (SAME_VOTE(m[b].votes, m[me].known, FETCHED) || BUG_TAKES_ANY_RECORD))
+
+/* A snapshot may erase only votes that cannot count: those for replaced entries, and those on top of a wrong digest. */
+#define COPIED(b) (BUG_SNAPSHOT_HAS_PENDING -> m[b].ran : m[b].published)
+#define HAS_SNAPSHOT(b) (SNAPSHOTS && m[me].runs && m[b].runs && !m[b].damaged && m[me].term <= m[b].term && \
+  (m[me].damaged || COPIED(b) > m[me].published && (COPIED(b) >= m[me].ran || !SAME(me, b, COPIED(b)) || \
+   DIGEST(m[me].votes, COPIED(b)) != DIGEST(m[b].votes, COPIED(b)) || \
+   BUG_ANY_SNAPSHOT || BUG_SNAPSHOT_FOR_RESULT && IS_OUTVOTED(me))))
+
+inline run_command(outcome) {
+  WHEN(outcome != USUAL, faulty = faulty | 1 << (m[me].ran + 1));
+  add_vote(me, outcome);
+  printf("%d runs entry %d with outcome %d\n", me, m[me].ran, outcome)
+}
+
+/* The log's durable part, the records and the mark of what was published remain. */
+inline restart() {
+  m[me].leads = 0; m[me].first = 0; m[me].held = 0;
+  cut_log(me, m[me].synced);
+  KEEP_KNOWN(me, m[me].published);
+  m[me].commit = m[me].published;
+  m[me].acted = 0
+}
+
+/* Both bounds are durable, because nothing else tells the next run what was lost. */
+inline note_loss() {
+  WHEN(!BUG_SURE_AFTER_LOSS, m[me].unsure = m[me].synced);
+  WHEN(READS && !BUG_READS_AFTER_LOSS, find_last_command(me, m[me].synced); m[me].regain = MAX(m[me].regain, n))
+}
+
+inline take_snapshot(b) {
+  enter_term(me, m[b].term);
+  next = COPIED(b);
   if
-  :: skip
-  :: delayed_set & ~(1 << _pid) -> uses_delayed = 1
-  fi
+  :: SAME(me, b, next) -> m[me].unsure = MAX(m[me].unsure, m[me].ran)
+  :: else -> j = SHARED(me, b); cut_log(me, j); for (i : j + 1 .. next) { append(me, m[b].log[i]) }
+  fi;
+  m[me].synced = m[me].size;
+  m[me].commit = MAX(m[me].commit, next);
+  m[me].votes = m[b].votes;
+  KEEP_VOTES(me, next);
+  WHEN(m[me].confirmed < next, m[me].known = m[me].votes; m[me].confirmed = next);
+  m[me].held = 0;
+  m[me].damaged = 0;
+  printf("%d installs a snapshot of %d at entry %d\n", me, b, next)
 }
 
-inline drop_snapshot(a) {
-  arriving[a].data = 0; arriving[a].confirmed = 0; arriving[a].decision = 0; arriving[a].covered = 0;
-  installing[a] = 0;
-  snapshots--
+inline lose_disk() {
+  m[me].published = 0;
+  cut_log(me, 0);
+  KEEP_KNOWN(me, 0);
+  m[me].runs = 0; m[me].leads = 0; m[me].damaged = 0; m[me].first = 0; m[me].term = 0; m[me].commit = 0; m[me].acted = 0;
+  if
+  :: REPLACES -> /* Member 3 is the empty directory at the same address. */
+     wanted = 15 - (1 << me);
+     m[3].runs = 1;
+     m[3].admission = (READS -> (BUG_EMPTY_READS_EARLY -> 1 : CAPACITY + 1) : 0);
+     shown[3] = shown[me]
+  :: else
+  fi;
+  shown[me] = 0
 }
 
-/* Sets `result` if a decision in the log of member a has failed its next entry. */
-inline is_skipped(a) {
-  result = 0;
-  for (turn : 1 .. DECISIONS) {
-    result = result || turn <= logged[a] && decided[turn].kind == FAIL && decided[turn].entry == LENGTH(own[a].data) + 1
-  }
-}
+/* The entry that admits a new directory comes after all that is committed, just like a read index. */
+#define ADMITS(b) (m[me].admission > CAPACITY && GIVES_READ_INDEX(b))
 
-#define me _pid
+#define ALL_PUBLISHED(n) (m[0].published >= n && m[1].published >= n && m[2].published >= n)
+#define REACHED(a) ( \
+  GOAL_TAKEN && took_record && ALL_PUBLISHED(1) && OUTCOME(history, 1) == USUAL || \
+  GOAL_INHERITED_FAILS && OUTCOME(history, 1) == FAILED && history_log[2] % 16 == FIRST || \
+  GOAL_BOTH_FAIL && UPTO(history, 2) == FAILED * 16 + FAILED && ALL_PUBLISHED(3) && m[a].size == 3 || \
+  GOAL_REPLACED && a == 3 && SERVES_READS(a) && shown[a] && m[a].published && KIND(a, m[a].published) == FINAL || \
+  GOAL_REGAINED && has_refused && ALL_PUBLISHED(1) && SERVES_READS(0) && SERVES_READS(1) && SERVES_READS(2) || \
+  GOAL_SKIPPED && skipped && OUTCOME(m[a].votes, 1) == FAILED && m[a].published || \
+  GOAL_OPERATOR_NEEDED && !losses && tally[a].needs_operator && tally[a].all_report && \
+    !MAY_RUN(0) && !MAY_RUN(1) && !MAY_RUN(2))
 
-active [N] proctype member() {
+proctype member() {
+  byte pick;
 end:
   do
-  /* Run an entry. The outcomes 1 to me + 1 suffice for every way in which the members can agree and differ. */
-  :: atomic { MAY_RUN(me) -> PICK(other, 1, me + 1); d_step {
-       is_skipped(me);
-       own[me].data = THEN(own[me].data, (result -> FAILED : other));
-       WHEN(own[me].abstains == LENGTH(own[me].data), own[me].abstains = 0);
-       printf("%d runs an entry, and has %o\n", me, own[me].data);
-       end_step() } }
-
-  /* Crash twice in an entry, or follow an operator's `skip`. */
-  :: d_step { CRASHES && MAY_RUN(me) && !own[me].abstains ->
-       is_skipped(me);
-       WHEN(!result, own[me].abstains = LENGTH(own[me].data) + 1; printf("%d abstains from entry %d\n", me, own[me].abstains)) }
-
-  /* Confirm an entry, and answer. */
-  :: atomic { own[me].confirmed < LENGTH(own[me].data) -> pick_reports(); d_step {
-       look(me);
-       upto = own[me].confirmed + 1;
-       may_confirm(me, upto);
-       WHEN(result, printf("%d answers %o\n", me, DIGEST(own[me].data, upto)); confirm(me, upto));
-       end_step() } }
-
-  /* Lead and decide, perhaps without having heard from some voters. */
-  :: atomic { decisions < DECISIONS && own[me].epoch == decisions && own[me].confirmed < ENTRIES ->
-       PICK(unheard, 0, (1 << N) - 1);
-       if
-       :: unheard >> me & 1 -> unheard = 0
-       :: else -> pick_reports(); PICK(other, 0, N - 1); d_step {
-         look(me);
-         arbitrate(me);
-         WHEN(ruling.kind,
-              decisions++;
-              decided[decisions].kind = ruling.kind; decided[decisions].entry = ruling.entry; decided[decisions].digest = ruling.digest;
-              printf("%d logs decision %d: kind %d, entry %d, digest %o\n", me, decisions, ruling.kind, ruling.entry, ruling.digest);
-              check_newest_decision());
-         end_step() }
-       fi }
-
-  /* Learn that the next decision is committed. */
-  :: d_step { own[me].epoch < decisions ->
-       own[me].epoch++;
-       logged[me] = MAX(logged[me], own[me].epoch);
-       WHEN(NEWEST(me).kind == FAIL && NEWEST(me).entry == own[me].abstains, own[me].abstains = 0);
-       printf("%d knows decision %d\n", me, own[me].epoch) }
-
-  /* Find that a majority has other digests. Agreement compares them whatever decisions their senders know. */
-  :: atomic { OUTVOTES && own[me].data && !is_wrong[me] && !installing[me] -> pick_reports(); PICK(upto, 1, LENGTH(own[me].data)); d_step {
-       look(me);
-       result = 0;
-       EACH(peer) {
-         sum = 0;
-         EACH(third) { sum = sum + EQUAL_AT(peer, third, upto) }
-         result = result || sum >= MAJORITY && HAS(own[me], upto) && !EQUAL_AT(me, peer, upto)
-       }
-       WHEN(result && !(IS_CHOSEN(me, me) && MIN(upto, own[me].confirmed + 1) <= NEWEST(me).entry),
-            is_wrong[me] = 1; printf("%d is outvoted\n", me));
-       end_step() } }
-  :: d_step { BUG_DAMAGED_TAKES_ANY && own[me].data && !is_wrong[me] && !installing[me] ->
-       is_wrong[me] = 1; printf("%d finds damage\n", me) }
-
-  /* Lead, and send a snapshot. Its copy may be older than the database. */
-  :: atomic { snapshots < SNAPSHOTS && own[me].data && !is_wrong[me] ->
-       PICK(other, 0, N - 1); PICK(upto, MAX(own[me].first, 1), LENGTH(own[me].data));
-       WHEN(BUG_SENDER_COVERS, pick_reports());
+  :: atomic {
+    if
+    /* Raft */
+    :: if ELECT(0, 0, 0) ELECT(1, 0, 0) ELECT(0, 1, 0) ELECT(0, 0, 1) ELECT(1, 1, 0) ELECT(1, 0, 1) ELECT(0, 1, 1) fi;
        d_step {
-         look(me);
-         make_offer(me, other, upto);
-         WHEN(other != me && !arriving[other].data && upto >= LENGTH(own[other].data) && (offer.data != own[other].data || is_wrong[other]),
-              arriving[other].data = offer.data; arriving[other].confirmed = offer.confirmed;
-              arriving[other].decision = offer.decision; arriving[other].covered = offer.covered;
-              snapshots++;
-              printf("%d sends %o to %d\n", me, offer.data, other));
-         end_step() } }
+         terms++;
+         printf("%d leads term %d, elected by the set %x\n", me, terms, pick);
+         EACH(who) { WHEN(IN(pick, who), enter_term(who, terms)) }
+         for (i : 1 .. history_size) { CHECK(answers_kept, m[me].log[i] == history_log[i]) }
+         append(me, terms * 16 + FIRST);
+         m[me].leads = 1; m[me].first = m[me].size }
+    :: d_step { m[me].leads && HAS_ROOM(me) && MAY(commands, COMMANDS) ->
+         commands++; append(me, m[me].term * 16 + COMMAND); printf("%d logs a command as entry %d\n", me, m[me].size) }
+    :: ANY_PEER(HAS_ENTRY); d_step {
+         enter_term(me, m[pick].term);
+         j = SHARED(me, pick);
+         cut_log(me, j);
+         append(me, m[pick].log[j + 1]);
+         printf("%d gets entry %d from %d\n", me, m[me].size, pick) }
+    :: d_step { m[me].synced < m[me].size -> m[me].synced = m[me].size; printf("%d syncs\n", me) }
+    :: d_step { tally[me].may_commit -> m[me].commit = NEXT_COMMIT(me); printf("%d commits entry %d\n", me, m[me].commit) }
+    :: ANY_PEER(HAS_NEWS); d_step {
+         enter_term(me, m[pick].term);
+         j = SHARED(me, pick);
+         m[me].commit = MAX(m[me].commit, MIN(m[pick].commit, j));
+         WHEN(m[me].confirmed < m[pick].confirmed, m[me].known = m[pick].known; m[me].confirmed = m[pick].confirmed);
+         printf("%d hears from %d: %d committed, %d confirmed\n", me, pick, m[me].commit, m[me].confirmed) }
 
-  /* Begin to install a snapshot, lose it, or complete the installation. */
-  :: atomic { arriving[me].data && !installing[me] ->
-       if
-       :: pick_reports()
-       :: unheard = (1 << N) - 1
+    /* Running and counting */
+    :: d_step { MAY_RUN(me) -> run_command(USUAL) }
+    :: d_step { tally[me].majority ->
+         printf("%d confirms entry %d as %d\n", me, m[me].confirmed + 1, tally[me].majority); confirm(me, tally[me].majority) }
+    :: d_step { tally[me].adopted ->
+         printf("%d adopts entry %d as %d\n", me, m[me].confirmed + 1, tally[me].adopted); confirm(me, tally[me].adopted) }
+    :: d_step { tally[me].may_fail && HAS_ROOM(me) ->
+         printf("%d logs decision %d, which fails entry %d\n", me, m[me].size + 1, m[me].confirmed + 1); decide(me) }
+    :: d_step { SKIPS && tally[me].needs_operator && (tally[me].all_report || EARLY_SKIPS) && HAS_ROOM(me) ->
+         printf("%d logs decision %d for an operator, which fails entry %d\n", me, m[me].size + 1, m[me].confirmed + 1);
+         /* The operator gives up what only lost members have answered. */
+         WHEN(!EARLY_SKIPS, history_size = m[me].confirmed; history = UPTO(history, history_size));
+         for (i : history_size + 1 .. CAPACITY) { history_log[i] = 0 }
+         skipped = GOAL_SKIPPED;
+         decide(me) }
+    :: d_step { tally[me].may_change && HAS_ROOM(me) ->
+         append(me, m[me].term * 16 + (m[me].change -> FINAL : JOINT));
+         printf("%d logs the next step of the change as entry %d\n", me, m[me].size) }
+
+    /* Catching up */
+    :: ANY_PEER(HAS_RECORD); d_step {
+         next = FETCHED;
+         if
+         :: DIGEST(m[me].votes, next) == DIGEST(m[pick].votes, next) && !BUG_RESULT_DROPS_LATER ->
+            m[me].votes = m[me].votes ^ (OUTCOME(m[me].votes, next) ^ OUTCOME(m[pick].votes, next)) << 4 * (next - 1)
+         :: else -> KEEP_VOTES(me, next - 1); m[me].held = 0; add_vote(me, OUTCOME(m[pick].votes, next))
+         fi;
+         WHEN(BUG_TAKES_ANY_RECORD, m[me].known = m[me].votes; KEEP_KNOWN(me, next));
+         took_record = GOAL_TAKEN;
+         printf("%d takes the record of entry %d from %d\n", me, next, pick) }
+    :: ANY_PEER(HAS_SNAPSHOT); d_step { take_snapshot(pick) }
+    :: ANY_PEER(ADMITS); d_step { m[me].admission = m[pick].commit; printf("%d is admitted by %d\n", me, pick) }
+
+    /* Faults */
+    :: d_step { MAY_DIFFER(wrong, WRONG) -> wrong++; run_command(2) }
+    :: d_step { MAY_DIFFER(wrong, WRONG) && wrong > 0 -> wrong++; run_command(3) }
+    :: d_step { MAY_DIFFER(results, RESULTS) -> results++; run_command(OTHER_RESULT) }
+    :: d_step { MAY_DIFFER(crashes, CRASHES) ->
+         crashes++; m[me].held = m[me].ran + 1; faulty = faulty | 1 << m[me].held;
+         printf("%d holds back entry %d\n", me, m[me].held) }
+    :: d_step { MAY_SUFFER(restarts, RESTARTS) && m[me].size ->
+         restarts++;
+         printf("%d is killed and restarts\n", me);
+         WHEN(BUG_RESTART_RUNS_AGAIN, KEEP_VOTES(me, m[me].published));
+         WHEN(BUG_NO_MARK, m[me].published = 0);
+         WHEN(BUG_RESTART_FORGETS_LOSS, m[me].unsure = 0; m[me].regain = 0);
+         restart() }
+    /* The redo log is not synced. A power loss takes all of it and the mark, or only the newest record. */
+    :: if
+       :: MAY_SUFFER(power_losses, POWER_LOSSES) && m[me].size
+       :: MAY_SUFFER(power_losses, POWER_LOSSES) && m[me].ran > 1 -> pick = m[me].ran - 1
        fi;
        d_step {
-         look(me);
-         may_replace(me, arriving[me]);
-         WHEN(result, installing[me] = 1; printf("%d begins to install %o\n", me, arriving[me].data));
-         end_step() } }
-  :: d_step { arriving[me].data -> drop_snapshot(me); printf("%d drops its snapshot\n", me) }
-  :: d_step { installing[me] ->
-       own[me].data = arriving[me].data;
-       own[me].first = LENGTH(own[me].data);
-       own[me].adopted = 0;
-       other = own[me].epoch - (NEWEST(me).kind == REOPEN); /* Tally::installed() */
-       WHEN(other == arriving[me].decision && decided[other].entry < own[me].first,
-            own[me].adopted = decided[other].entry);
-       own[me].confirmed = 0;
-       is_wrong[me] = 0;
-       WHEN(own[me].abstains <= LENGTH(own[me].data) && !BUG_STILL_ABSTAINS, own[me].abstains = 0);
-       printf("%d has installed %o\n", me, own[me].data);
-       upto = arriving[me].confirmed;
-       drop_snapshot(me);
-       WHEN(upto && !OVERRULED_BY_DECISION(me), confirm(me, upto));
-       end_step() }
+         power_losses++;
+         printf("%d loses power, and keeps %d records\n", me, pick);
+         KEEP_VOTES(me, pick);
+         m[me].published = MIN(m[me].published, pick);
+         note_loss();
+         restart() }
+    :: d_step { MAY_SUFFER(damages, DAMAGES) && m[me].ran ->
+         damages++;
+         printf("%d finds damage, and discards its data\n", me);
+         KEEP_VOTES(me, 0);
+         m[me].published = 0; m[me].held = 0; m[me].damaged = 1;
+         note_loss() }
+    :: d_step { MAY_SUFFER(losses, LOSSES) -> losses++; printf("%d loses its disk\n", me); lose_disk() }
+    :: d_step { MAY_SUFFER(delays, DELAYS) && !m[me].late -> delays++; m[me].late = 1; printf("the reports of %d begin to lag\n", me) }
+    :: d_step { m[me].late -> m[me].late = 0; printf("the reports of %d are current again\n", me) }
+    fi;
 
-  /* Send a report that stays the newest one for some members, or let it be overtaken. */
-  :: d_step { DELAYS && !(delayed_set >> me & 1) && (DELAYS > 1 || !delayed_set) && (own[me].data || own[me].abstains) ->
-       make_report(delayed[me], me);
-       delayed_set = delayed_set | 1 << me;
-       printf("%d sends a report that others keep\n", me) }
-  :: d_step { delayed_set >> me & 1 ->
-       delayed[me].data = 0; delayed[me].first = 0; delayed[me].adopted = 0; delayed[me].confirmed = 0;
-       delayed[me].abstains = 0; delayed[me].epoch = 0; delayed[me].is_void = 0;
-       delayed_set = delayed_set & ~(1 << me) }
+    /* A member does these things at once. It can delay them by hearing from the leader later. */
+    d_step {
+      pick = 0;
+      probing = 0;
+      read_log(me);
+      act_on_decisions(me);
+      run_plain_entries(me);
+      publish(me);
+      EACH(who) { WHEN(!m[who].late, send_report(who)) }
+      EACH(who) { take_stock(who) }
+      WHEN(READS, check_reads());
+      CHECK(goal_not_reached, !REACHED(me))
+    }
+  }
+  od
+}
 
-  /* Restart. The data, the abstention and the log stay, but not what the member knew to be committed or confirmed. */
-  :: atomic { restarts < RESTARTS && !installing[me] && (own[me].epoch || own[me].confirmed) ->
-       PICK(other, 0, own[me].epoch); PICK(upto, 0, own[me].confirmed); d_step {
-       WHEN(other < own[me].epoch || upto < own[me].confirmed || own[me].adopted,
-            restarts++; own[me].epoch = other; own[me].confirmed = upto; own[me].adopted = 0;
-            printf("%d restarts, and knows decision %d\n", me, other));
-       end_step() } }
+/* A run is finished if all members have published the leader's log and serve reads, and a wanted change is complete. It is
+   excused if the model's bounds leave no leader or no room for a needed entry, or if the protocol asks for an operator. */
+#define CAUGHT_UP(a, b) (!m[b].runs || m[b].published == m[a].size && SERVES_READS(b))
+#define FINISHED(a) (CAUGHT_UP(a, 0) && CAUGHT_UP(a, 1) && CAUGHT_UP(a, 2) && CAUGHT_UP(a, 3) && (!wanted || m[a].change == FINAL))
+#define EXCUSED(a) (!HAS_ROOM(a) && (tally[a].may_fail || tally[a].may_change) || \
+  tally[a].needs_operator && !KNOWS_MORE(a, 0) && !KNOWS_MORE(a, 1) && !KNOWS_MORE(a, 2) && (!SKIPS || !HAS_ROOM(a)))
+#define KNOWS_MORE(a, b) (m[b].published > m[a].confirmed)
+#define IDLE(a, b) (!m[b].runs || !MAY_RUN(b) && m[b].log[m[b].size] == m[a].log[m[a].size] && m[b].size == m[a].size && \
+  m[b].commit == m[a].commit)
+/* IDLE only saves states: where it does not hold, a step is possible anyway. */
+#define SUSPECT(a) (m[a].leads && m[a].term == terms && IDLE(a, 0) && IDLE(a, 1) && IDLE(a, 2) && IDLE(a, 3) && \
+  !FINISHED(a) && !EXCUSED(a))
 
-  :: d_step { !MAY_STALL && me == 0 && !snapshots && !delayed_set ->
-       result = 1;
-       EACH(peer) { result = result && own[peer].epoch == decisions }
-       WHEN(result, for (anew : 0 .. 1) { check_progress() });
-       anew = 0 }
+init {
+  /* Member 0 leads term 1. Its first entry has index 0, and all members have published it. */
+  atomic {
+    d_step {
+      READ_PARAMETERS;
+      terms = 1;
+      wanted = NEW;
+      find_majorities(OLD);
+      old_quorums = majorities;
+      m[0].leads = 1;
+      EACH(who) {
+        m[who].log[0] = 16 + FIRST;
+        m[who].runs = IN(OLD | NEW, who);
+        m[who].term = m[who].runs;
+        m[who].quorums = old_quorums;
+        send_report(who)
+      }
+      WHEN(wanted, weigh_change(0))
+    }
+    run member(); run member(); run member(); run member()
+  }
+end:
+  do
+  :: d_step { !MAY_STALL && !probing && (SUSPECT(0) || SUSPECT(1) || SUSPECT(2) || SUSPECT(3)) -> probing = 1 }
+  :: timeout && probing -> printf("nothing moves\n"); CHECK(not_stuck, false)
   od
 }
