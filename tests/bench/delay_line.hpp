@@ -50,31 +50,41 @@ inline void pass_on_late(int from, int to, std::chrono::nanoseconds delay) {
   }
 }
 
-/// For Options::dial. Connects to the port of `address` on 127.0.0.1, which takes one round trip, as TCP's handshake does.
-inline Result<int> dial_far(const Address& address, std::chrono::nanoseconds round_trip) {
-  std::this_thread::sleep_for(round_trip);
+/// Joins the socket `near` to this port on 127.0.0.1. After a success, it owns that socket.
+inline Result<void> connect_far(int near, std::uint16_t port, std::chrono::nanoseconds round_trip) {
   sockaddr_in to{};
   to.sin_family = AF_INET;
   to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  to.sin_port = htons(static_cast<std::uint16_t>(std::stoi(address.substr(address.rfind(':') + 1))));
+  to.sin_port = htons(port);
   const int far = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  std::array<int, 2> near{};
-  if (far < 0 || ::connect(far, reinterpret_cast<const sockaddr*>(&to), sizeof to) != 0 ||
-      ::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, near.data()) != 0) {
+  if (far < 0 || ::connect(far, reinterpret_cast<const sockaddr*>(&to), sizeof to) != 0) {
     const int error = errno;
     if (far >= 0) ::close(far);
     return fail(error == ECONNREFUSED ? Errc::not_found : Errc::io_error, std::strerror(error));
   }
   const int on = 1;
   ::setsockopt(far, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  std::thread([far, ours = near[1], delay = round_trip / 2] {
-    std::thread back(pass_on_late, far, ours, delay);
-    pass_on_late(ours, far, delay);
+  std::thread([far, near, delay = round_trip / 2] {
+    std::thread back(pass_on_late, far, near, delay);
+    pass_on_late(near, far, delay);
     back.join();
     ::close(far);
-    ::close(ours);
+    ::close(near);
   }).detach();
-  return near[0];
+  return {};
+}
+
+/// For Options::dial. Connects to the port of `address` on 127.0.0.1, which takes one round trip, as TCP's handshake does.
+inline Result<int> dial_far(const Address& address, std::chrono::nanoseconds round_trip) {
+  std::this_thread::sleep_for(round_trip);
+  std::array<int, 2> ends{};
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0)
+    return fail(Errc::io_error, std::strerror(errno));
+  const auto port = static_cast<std::uint16_t>(std::stoi(address.substr(address.rfind(':') + 1)));
+  const auto connected = connect_far(ends[1], port, round_trip);
+  if (connected) return ends[0];
+  for (const int end : ends) ::close(end);
+  return fail(connected.error());
 }
 
 }  // namespace flotilla::bench

@@ -1,4 +1,4 @@
-// What a durable write costs one caller of three members that are far apart.
+// What a durable write costs on the leader of three or five members that are far apart, in Flotilla and in etcd.
 //
 //   distance [SECONDS per row]
 //
@@ -20,6 +20,7 @@
 #include <flotilla/flotilla.hpp>
 #include <flotilla/standard.hpp>
 #include "delay_line.hpp"
+#include "far_etcd.hpp"
 #include "measure.hpp"
 
 namespace {
@@ -29,6 +30,8 @@ using namespace flotilla;
 using namespace flotilla::bench;
 using std::chrono::milliseconds;
 using std::chrono::nanoseconds;
+
+constexpr milliseconds delay = 20ms;  ///< of a round trip
 
 void require(bool holds, const char* what) {
   if (!holds) throw std::runtime_error(what);
@@ -68,22 +71,21 @@ nanoseconds measure_sync(const std::filesystem::path& path) {
   return time;
 }
 
-std::vector<DB> form_cluster(const std::filesystem::path& directory, const Dial& dial, bool confirms) {
+std::vector<DB> form_cluster(const std::filesystem::path& directory, const Dial& dial, int voters) {
   std::vector<DB> members;
-  for (int i = 0; i < 3; ++i) {
+  for (int i = 0; i < voters; ++i) {
     Options options;
     options.data_dir = directory / std::to_string(i);
     options.listen = "127.0.0.1:0";
     options.dial = dial;
-    options.confirm_answers = confirms;
     options.bootstrap = i == 0;
     if (i > 0) options.join = {members.front().status().listen};
     members.push_back(DB::open(options, standard_commands()).value());
   }
-  const auto is_formed = [](const DB& db) {
+  const auto is_formed = [voters](const DB& db) {
     const Status status = db.status();
     return status.leader && status.next_members.empty() &&
-           std::ranges::count(status.members, true, &MemberInfo::voter) == 3;
+           std::ranges::count(status.members, true, &MemberInfo::voter) == voters;
   };
   for (const auto end = Clock::now() + 60s; !std::ranges::all_of(members, is_formed);
        std::this_thread::sleep_for(10ms)) {
@@ -92,19 +94,29 @@ std::vector<DB> form_cluster(const std::filesystem::path& directory, const Dial&
   return members;
 }
 
-void measure(const std::filesystem::path& directory, milliseconds distance, bool confirms, milliseconds time) {
-  const Dial dial = [distance](const Address& address) { return dial_far(address, distance); };
+void measure(const std::filesystem::path& directory, int voters, milliseconds time) {
+  const Dial dial = [](const Address& address) { return dial_far(address, delay); };
   std::filesystem::create_directory(directory);
-  std::vector<DB> members = form_cluster(directory, dial, confirms);
+  std::vector<DB> members = form_cluster(directory, dial, voters);
   const auto leader = std::ranges::find_if(members, &DB::is_leader);
   require(leader != members.end(), "the cluster has lost its leader");
   const auto in_ms = [](nanoseconds duration) { return microseconds(duration) / 1000; };
   const double round_trip = in_ms(measure_round_trip(dial));
   const double sync = in_ms(measure_sync(directory / "sync"));
-  const Latencies puts = call(*leader, 1, std::string(100, 'v'), time).value();
-  const double median = in_ms(percentile(puts, 0.5));
-  fmt::print("{:>8}{:>11}{:>12.2f}{:>8.2f}{:>8}{:>10.2f}{:>10.2f}{:>8.2f}\n", distance.count(), confirms, round_trip,
-             sync, puts.size(), median, in_ms(percentile(puts, 0.99)), median / (round_trip + sync));
+  const auto print = [&](const char* system, unsigned callers, const Latencies& puts) {
+    const double median = in_ms(percentile(puts, 0.5));
+    fmt::print("{:10}{:>8}{:>11}{:>12.2f}{:>8.2f}{:>8}{:>10.2f}{:>10.2f}{:>13.2f}\n", system, voters, callers,
+               round_trip, sync, puts.size(), median, in_ms(percentile(puts, 0.99)), (median - sync) / round_trip);
+  };
+  for (const unsigned callers : {1U, 64U})
+    print("Flotilla", callers, call(*leader, callers, std::string(100, 'v'), time).value());
+  members.clear();
+  FarEtcd etcd(directory, voters, delay);
+  etcd.put();  // the first one waits until all members are connected
+  Latencies puts;
+  for (const auto end = Clock::now() + time; Clock::now() < end;) puts.push_back(median_of(1, [&] { etcd.put(); }));
+  std::ranges::sort(puts);
+  print("etcd", 1, puts);
 }
 
 }  // namespace
@@ -124,14 +136,13 @@ int main(int count, char** words) {
   int code = 0;
   try {
     fmt::print(
-        "3 members far apart, 1 caller of the leader, put. Times: milliseconds. Ratio: p50 / (round trip + sync).\n");
-    fmt::print("{:>8}{:>11}{:>12}{:>8}{:>8}{:>10}{:>10}{:>8}\n", "delay", "confirmed", "round trip", "sync", "puts",
-               "p50", "p99", "ratio");
-    for (const milliseconds distance : {20ms, 80ms}) {
-      for (const bool confirms : {true, false}) {
-        measure(std::filesystem::path(directory) / fmt::format("{}-{}", distance.count(), confirms), distance, confirms,
-                milliseconds(static_cast<std::int64_t>(seconds * 1000)));
-      }
+        "Members {} ms apart, puts on the leader. Times: milliseconds. Round trips: (p50 - sync) / round trip.\n",
+        delay.count());
+    fmt::print("{:10}{:>8}{:>11}{:>12}{:>8}{:>8}{:>10}{:>10}{:>13}\n", "system", "voters", "in flight", "round trip",
+               "sync", "puts", "p50", "p99", "round trips");
+    for (const int voters : {3, 5}) {
+      measure(std::filesystem::path(directory) / std::to_string(voters), voters,
+              milliseconds(static_cast<std::int64_t>(seconds * 1000)));
     }
   } catch (const std::exception& thrown) {
     fmt::print(stderr, "distance: {}\n", thrown.what());

@@ -9,7 +9,8 @@
 #
 #   domain        Compare the default options with etcd, Redis, RocksDB and SQLite: remote puts, SET, random puts, TPC-C, request
 #                 ids, a ledger, and scans. This takes about 8 minutes. `./dev bench domain --help` lists further rows and flags.
-#   distance      Measure one caller of three members with round trips of 20 and 80 ms. Argument: the seconds per row.
+#   distance      Count the round trips of a call with three and five voters, 20 ms apart, and those of etcd. Argument: the
+#                 seconds per row.
 #   tpcc          Run the workload of examples/tpcc on SQLite, on hand-made indexes and on declared ones, for about three
 #                 minutes. Flags: --rounds, --milliseconds (of a round), --warehouses, --items, --customers, --directory.
 #                 With `--compare references`, measure what its foreign keys cost.
@@ -52,6 +53,7 @@ declare -A programs=(
 bench_program() {
   local -a targets
   read -r -a targets <<<"tests/bench/${programs[$1]}"
+  [ "$1" != distance ] || install_servers etcd-server
   [ "$1" != queries ] || install_missing "${queries_packages[@]}"
   [ "$1" != typed_files ] || install_missing "${typed_files_packages[@]}"
   build release "${targets[@]}" && exec "${targets[@]/#/build/release/}" "${@:2}"
