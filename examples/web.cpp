@@ -59,6 +59,7 @@ int main(int count, char** words) {
   options.cluster = {words[2]};
   Result<DB> db = DB::open(options, standard_commands());
   if (!db) return std::cerr << db.error().message() << "\n", EXIT_FAILURE;
+  if (Result<void> ready = db->wait_ready(); !ready) return std::cerr << ready.error().message() << "\n", EXIT_FAILURE;
   const auto serve_client = [&db](Stream stream) {
     AsioStream client(std::move(stream));
     const auto thread = client.get_executor();

@@ -7,7 +7,7 @@ libdir = get_option('libdir')
 
 # No public header includes these, which tests/api/headers.py checks.
 unneeded_headers = []
-foreach name : ['access', 'address_timeout', 'applied_time', 'catalog_view', 'cause', 'entry_rules', 'failed_timer', 'hex',
+foreach name : ['access', 'address_timeout', 'applied_time', 'catalog_view', 'cause', 'entry_rules', 'failed_timer', 'hex', 'host',
   'redis_restore', 'row_files', 'running_entry', 'running_query', 'runtime_types', 'sha', 'sql_file', 'stream_limits',
   'thread', 'unicode', 'value_text']
   unneeded_headers += 'detail' / name + '.hpp'

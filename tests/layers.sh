@@ -2,7 +2,7 @@
 # Includes point downward only, and third-party headers stay where they belong.
 #
 #   lib, examples -> include/flotilla <- src/db -> src/{member, repair} -> src/{datadir, services} -> src/{convert, journal}
-#   -> src/schema -> src/{log, state, net} -> src/{engine, commands} -> src/{raft, files, encoding} -> src/base
+#   -> src/schema -> src/{log, state, net} -> src/{engine, commands, agreement} -> src/{raft, files, encoding} -> src/base
 #
 # lib may also use src/encoding. src/testing, the simulation, may use all of them. Nothing in src uses it.
 #
@@ -20,22 +20,23 @@ allowed() {
     src/encoding) echo 'flotilla base encoding' ;;
     src/files) echo 'flotilla base files' ;;
     src/raft) echo 'flotilla base raft' ;;
+    src/agreement) echo 'flotilla base raft agreement' ;;
     src/log) echo 'flotilla base raft files log' ;;
     src/commands) echo 'flotilla base encoding commands' ;;
     src/engine) echo 'flotilla base files engine' ;;
-    src/state) echo 'flotilla base encoding raft files commands engine state' ;;
+    src/state) echo 'flotilla base encoding raft agreement files commands engine state' ;;
     src/schema) echo 'flotilla base encoding raft files commands engine state schema' ;;
     src/convert) echo 'flotilla base files raft log commands engine state convert' ;;
     src/journal) echo 'flotilla base files engine state journal' ;;
     src/net) echo 'flotilla base raft net' ;;
-    src/services) echo 'flotilla base raft engine state net services' ;;
+    src/services) echo 'flotilla base raft agreement engine state net services' ;;
     src/client) echo 'flotilla base encoding files raft commands engine state schema net services client' ;;
     src/datadir) echo 'flotilla base files raft log commands engine state schema journal convert net/wire datadir' ;;
     src/repair) echo 'flotilla base encoding files raft log commands engine state schema journal convert services datadir repair' ;;
-    src/member) echo 'flotilla base files raft log commands engine state schema journal net services datadir member' ;;
+    src/member) echo 'flotilla base files raft agreement log commands engine state schema journal net services datadir member' ;;
     src/db) echo 'flotilla base encoding files raft log commands engine state schema journal net services client datadir repair member db' ;;
     src/cli) echo 'flotilla base encoding files raft log commands engine state schema journal net client datadir repair db cli' ;;
-    src/testing) echo 'flotilla base files raft log commands engine state schema net services datadir member db testing' ;;
+    src/testing) echo 'flotilla base files raft agreement log commands engine state schema net services datadir member db testing' ;;
   esac
 }
 
@@ -97,7 +98,7 @@ check() {
   check_messages
   check_releases
   local folder files file line number text target
-  for folder in include/flotilla lib examples src/base src/encoding src/files src/raft src/log src/commands src/engine src/state src/schema src/convert src/journal src/net src/services src/client src/datadir src/repair src/member src/db src/cli src/testing; do
+  for folder in include/flotilla lib examples src/base src/encoding src/files src/raft src/agreement src/log src/commands src/engine src/state src/schema src/convert src/journal src/net src/services src/client src/datadir src/repair src/member src/db src/cli src/testing; do
     [ -d "$root/$folder" ] || continue
     local may
     may=" $(allowed $folder) "
@@ -120,7 +121,7 @@ check() {
           esac
           ;;
         *)
-          if [ $folder = src/raft ] && [[ $target =~ ^($impure)$ ]]; then
+          if [[ $folder =~ ^src/(raft|agreement)$ && $target =~ ^($impure)$ ]]; then
             breach "$file:$number: the core is pure; it must not include <$target>"
           fi
           [ -d "$root/src/${target%%/*}" ] && [[ $target == */*.hpp ]] &&
@@ -189,11 +190,12 @@ self_test() {
   # Global: the trap outlives this function.
   scratch=$(mktemp -d) || exit 1
   trap 'rm -rf "$scratch"' EXIT
-  mkdir -p "$scratch"/{include/flotilla,lib,src/{base,encoding,db/{threads,queries},files,raft,log,commands,engine,state,schema,net,services,datadir,repair,member/{driver,leader}}}
+  mkdir -p "$scratch"/{include/flotilla,lib,src/{base,encoding,db/{threads,queries},files,raft,agreement,log,commands,engine,state,schema,net,services,datadir,repair,member/{driver,leader}}}
   local -a planted=(
     'src/base/a.hpp|#include "raft/core.hpp"'
     'src/raft/a.cpp|#include "log/log.hpp"'
     'src/raft/b.cpp|#include <thread>'
+    'src/agreement/a.cpp|#include <chrono>'
     'src/log/a.hpp|#include "state/store.hpp"'
     'src/net/a.cpp|#include <lmdb.h>'
     'src/net/b.cpp|#include <boost/asio.hpp>'

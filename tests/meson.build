@@ -68,6 +68,7 @@ test('spin', find_program('spin/run.sh'), suite: ['system', 'release'], timeout:
 subdir('base')
 subdir('commands')
 subdir('raft')
+subdir('agreement')
 subdir('sim/core')
 subdir('files')
 subdir('log')

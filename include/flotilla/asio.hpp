@@ -52,7 +52,6 @@
 #include <boost/asio.hpp>
 
 #include "flotilla/db.hpp"
-#include "flotilla/detail/host.hpp"
 #include "flotilla/stream.hpp"
 
 namespace boost::beast {
@@ -357,7 +356,7 @@ class AsioSubscription {
 
   /// Reports the first News. If the subscription ends before any arrives, the destructor reports Errc::closed.
   template <class Done>
-  class Wait : public std::enable_shared_from_this<Wait<Done>> {
+  class Wait {
    public:
     Wait(AsioSubscription& of, Done done) : db_(of.db_), position_(of.position_), done_(std::move(done)) {}
     Wait(const Wait&) = delete;
@@ -370,23 +369,13 @@ class AsioSubscription {
       done_(std::move(result));
     }
     void tell(const News& news) {
-      if (std::exchange(is_told_, true)) return;
-      Result<Changes> next = take(db_, news);
-      if (!next || !next->view) return end(std::move(next));
-      // This view is newer than that of the news, so it may not be confirmed yet.
-      const auto held = std::make_shared<Changes>(std::move(*next));
-      detail::Host(db_).when_confirmed(detail::SeenState::of(*held->view),
-                                       [weak = this->weak_from_this(), held](const Result<void>& confirmed) {
-                                         if (const auto self = weak.lock())
-                                           self->end(confirmed.map([&] { return std::move(*held); }));
-                                       });
+      if (!ended_) end(take(db_, news));
     }
 
    private:
     DB& db_;
     const Position position_;
     const Done done_;
-    bool is_told_ = false;
     bool ended_ = false;
   };
 

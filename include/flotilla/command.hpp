@@ -91,6 +91,10 @@ class Args {
 /// global variables, or the order of an unordered container. Take the time and random numbers from WriteTxn::time() and
 /// WriteTxn::random().
 ///
+/// Members run a call as soon as it is in their log. So a command may run for a call that never takes effect, for example if
+/// the leader fails, and it may see the writes of such calls. Those runs are rolled back together, and no caller or reader sees
+/// them. A command must therefore have no effect outside its transaction.
+///
 /// If it returns a value, its writes are committed. If it returns an error or throws, its writes are rolled back, and
 /// the caller gets the message of the error, cut off after 4 KiB. The caller also gets the code, if it is
 /// invalid_argument, not_found or too_many_tables. All other codes become command_failed, because the caller would

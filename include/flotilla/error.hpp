@@ -130,7 +130,7 @@ enum class Errc {
   /// directory away and start the member with an empty one.
   rolled_back = 48,
   /// The data of this member is wrong, because one of its commands behaved differently than it did on the other members
-  /// or before a restart. In a cluster, the member gets a copy of the data from the leader and then continues, so try
+  /// or before a restart. In a cluster, the member gets the majority's data and then continues, so try
   /// again later or read on another member. Status::diverged names the entry at which the difference begins. To find
   /// the cause, check that commands depend only on their arguments and their transaction, and that all members run the
   /// same program.

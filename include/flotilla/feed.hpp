@@ -54,7 +54,7 @@ struct Event {
 };
 
 /// A handler's position in the feed. Keep all of it. The index alone is not enough, because it can stand for other changes
-/// in a restored cluster, on a member whose data has diverged, or after a power loss has undone commands.
+/// in a restored or recovered cluster, or after a power loss has undone commands.
 struct FeedPosition {
   ClusterId cluster_id;
   Index index;               ///< the newest log entry

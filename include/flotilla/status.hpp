@@ -142,7 +142,7 @@ struct Status {
 
   // Positions in the log. On each member, applied_index <= commit_index.
   Index commit_index;      ///< entries up to here are durable on a majority, as far as this member knows
-  Index applied_index;     ///< entries up to here are visible to read()
+  Index applied_index;     ///< entries up to here are confirmed, and visible to read()
   Index last_index;        ///< newest entry in this member's log
   Index stable_index;      ///< entries up to here are durable in this member's log
   Index first_index;       ///< oldest entry in this member's log
@@ -295,17 +295,27 @@ struct Status {
   /// then compacts the file, unless it has just done so or lacks the space.
   bool fragmented = false;
 
-  /// Whether this member holds answers until a majority has computed the same writes; see Options::confirm_answers.
-  bool confirms_answers = false;
-  Index confirmed_index;  ///< * a majority of the voters has computed the same as this member up to here
+  /// * The newest entry for which this member knows that a majority of the voters has computed the same writes. Its readers
+  /// see the entries up to `applied_index`.
+  Index confirmed_index;
   /// * Set while answers wait, because the members have computed different writes or cannot run a command. The message names the
   /// command, and says whether an operator must act.
   std::optional<Error> unconfirmed;
-  /// * Whether this member applies nothing, because a command has crashed it or its data was overruled. It confirms no answers then.
+  /// * Whether this member holds back an entry, because the entry has crashed it, is being skipped, or has a command that its
+  /// program lacks. It is also set while the member waits for the majority's writes. It confirms no later entry meanwhile.
   bool abstains = false;
-  /// * Describes how the cluster has settled such a case, and names the command. It stays for an hour, and for as long as an input
-  /// is refused because it has crashed this build. Otherwise it is empty.
+  /// * Describes the calls that the cluster has failed in such a case, and names the command. It stays for an hour, and for as long
+  /// as an input is refused because it has crashed this build. Otherwise it is empty.
   std::string decision;
+
+  /// A command whose calls did not have the same writes or result on all members.
+  struct DifferingCommand {
+    std::string command;
+    std::uint64_t outvoted = 0;  ///< calls for which this member computed something else than the majority
+    std::uint64_t failed = 0;    ///< calls that this member had run, and that failed because no majority agreed
+  };
+  /// * This member's own list. It survives restarts, and is cleared when any voter starts with a new build.
+  std::vector<DifferingCommand> differing_commands;
 
   /// The timers of one command that have failed, and are kept for `flotilla timers retry` or `drop`.
   struct FailedTimers {

@@ -121,6 +121,9 @@ struct ClusterOptions {
 
 /// A cluster in one thread of this process. Members are numbered from 0. Time passes only inside functions that say so.
 ///
+/// As in a real cluster, a command may run for a call that never takes effect, and may see the writes of such calls. Faults
+/// provoke that, so count the results that callers get, rather than the runs of a command.
+///
 /// A completion runs in the thread that lets the time pass, and may call other functions of the cluster, but none that
 /// lets time pass. Functions throw std::logic_error if they are misused, for example if `member` is too large.
 class Cluster {
@@ -211,8 +214,9 @@ class Cluster {
   /// Call this in a command, in place of the system clock. It returns the simulated clock of the member that runs the command,
   /// which is a second ahead of that of the member before it.
   static std::chrono::system_clock::time_point clock();
-  /// Lets time pass while members crash, lose power, restart, pause and get disconnected from each other. Members may
-  /// still be down or separated at the end.
+  /// Lets time pass while members crash, lose power, restart, pause and get disconnected from each other. A leader that is cut
+  /// off runs commands that never count, so this reveals a command that acts outside its transaction. Members may still be down or
+  /// separated at the end.
   void run_with_faults(std::chrono::nanoseconds span);
 
   /// Connects and starts all members, lets time pass until all earlier calls have ended and all members have applied

@@ -2,10 +2,12 @@
 #include "flotilla/health.hpp"
 
 #include <algorithm>
+#include <map>
 #include <tuple>
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "health/assessment.hpp"
 #include "health/symptoms.hpp"
@@ -185,9 +187,8 @@ Finding commands_hang_everywhere(const Assessment& facts) {
 }
 
 Finding too_few_confirm(const Assessment& facts) {
+  if (facts.confirming() >= facts.health.needed) return std::nullopt;
   const MemberHealth* const waiting = facts.first_unconfirmed();
-  if ((waiting == nullptr && !facts.best.confirms_answers) || facts.confirming() >= facts.health.needed)
-    return std::nullopt;
   const std::string what = fmt::format("Calls wait until {} of the {} voters have computed the same writes.",
                                        facts.health.needed, facts.health.voters);
   if (waiting == nullptr) return Problem{what, "Start or repair the voters that are named below."};
@@ -221,18 +222,6 @@ constexpr NamedRule<ClusterRule> outage_rules[] = {
     {"no_leader", leader_is_out_of_reach},
 };
 
-/// Members that hold their answers report a dispute in Status::unconfirmed instead.
-Finding data_is_disputed(const Assessment& facts) {
-  if (facts.available && !facts.best.confirms_answers && std::ranges::any_of(facts.health.members, reports_dispute)) {
-    return Problem{
-        "The members have different data, and no majority can decide which is right.",
-        "Before you start, restart or empty any member, make the right one the leader with `flotilla transfer`. A "
-        "member that needs a snapshot gets the leader's data, and then helps to outvote the others. You can also "
-        "run `flotilla decide MEMBER`."};
-  }
-  return std::nullopt;
-}
-
 Finding only_leader_has_room(const Assessment& facts) {
   const auto could_lead = [](const MemberHealth& one) { return one.info.voter && one.has_room; };
   if (facts.available && leads(facts.best) && std::ranges::count_if(facts.health.members, could_lead) == 1 &&
@@ -244,7 +233,6 @@ Finding only_leader_has_room(const Assessment& facts) {
 }
 
 constexpr NamedRule<ClusterRule> cluster_warning_rules[] = {
-    {"data_differs", data_is_disputed},
     {"only_leader_has_room", only_leader_has_room},
 };
 
@@ -274,6 +262,38 @@ Finding newest_decision(const Assessment& facts) {
   if (facts.best.decision.empty()) return std::nullopt;
   return Problem{fmt::format("The cluster has logged a decision: {}", sentence(facts.best.decision)),
                  "Correct the command, or this will happen again."};
+}
+
+/// Each member counts only its own calls. The members have the right data again, but the next call may differ too.
+void judge_differences(const std::vector<MemberHealth>& members, Problems& problems) {
+  struct Differences {
+    std::vector<std::string> outvoted;  ///< a phrase for each member
+    std::uint64_t failed = 0;
+    std::vector<Address> failed_on;
+  };
+  std::map<std::string, Differences> by_command;
+  for (const MemberHealth& member : members) {
+    if (!member.status) continue;
+    for (const Status::DifferingCommand& one : member.status->differing_commands) {
+      Differences& all = by_command[one.command];
+      if (one.outvoted > 0)
+        all.outvoted.push_back(fmt::format("{} in {}", member.info.address, count(one.outvoted, "call", "calls")));
+      if (one.failed > 0) all.failed_on.push_back(member.info.address);
+      all.failed = std::max(all.failed, one.failed);  // the members count the same calls
+    }
+  }
+  for (const auto& [command, all] : by_command) {
+    std::string what = fmt::format("The command {} does not compute the same on all members.", command);
+    if (!all.outvoted.empty()) what += fmt::format(" The majority has outvoted {}.", fmt::join(all.outvoted, ", "));
+    if (all.failed > 0) {
+      what += fmt::format(" {} failed after running on {}, because no majority agreed.",
+                          count(all.failed, "call has", "calls have"), fmt::join(all.failed_on, ", "));
+    }
+    problems.push_back({std::move(what),
+                        "If the command was edited, finish the upgrade, and register the next edit as a new version. "
+                        "Otherwise, make sure that it uses no clock or other input from outside its transaction. This "
+                        "warning ends when a voter starts with a new build."});
+  }
 }
 
 /// This is only a note, because the cluster works, and a rolling restart must not wait for it.
@@ -326,6 +346,8 @@ Health assess_cluster(const std::vector<MemberAnswer>& answers, const Status& be
   name("index_differs");
   judge_commands(health.members, problems, health.notes);
   name("programs_differ");
+  judge_differences(health.members, problems);
+  name("command_differs");
   judge_journals(health.members, problems, health.notes);
   name("journal");
   if (!best.failed_timers.empty()) health.notes.push_back(timers_have_failed(best));

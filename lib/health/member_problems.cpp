@@ -184,6 +184,9 @@ Finding receives_snapshot(const Assessment& facts, const MemberHealth& member, c
   const MemberProgress* const known = facts.progress(member.info.id);
   const auto transfer = std::ranges::find(facts.best.snapshots, member.info.id, &SnapshotTransfer::member);
   if (known != nullptr && known->stalled >= silence_max && transfer != facts.best.snapshots.end() && !status.refusing) {
+    // A snapshot has only confirmed data, which may not reach the entry that has admitted this member.
+    if (transfer->bytes == 0 && facts.best.unconfirmed)
+      return Problem{member.info.address + " gets its snapshot once the entries that wait are confirmed.", ""};
     return Problem{state_of(*transfer, member.info.address, member.snapshot_failure),
                    facts.best.fenced ? "" : "Do not restart any member until it has caught up."};
   }

@@ -146,7 +146,7 @@ inline bool runs_another_release(const MemberAnswer& answer) {
   return !answer.status && answer.status.error() == Errc::version_unsupported;
 }
 
-/// Whether the member knows that data differs, and that no majority has decided which is right.
+/// Whether the member knows that data differs, and that no majority agrees on it.
 inline bool reports_dispute(const MemberHealth& member) {
   return member.status && member.status->diverged &&
          detail::cause_of(*member.status->diverged).has(detail::Cause::dispute);

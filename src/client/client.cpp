@@ -632,10 +632,6 @@ Result<Bytes> client::ask_about_consumer(Client& client, Bytes request, std::chr
                             std::min(impl->options().timeout, no_deadline) + std::min(wait, no_deadline));
 }
 
-Result<void> client::decide(Client& client, NodeId member) {
-  return change(detail::ClientAccess::impl_of(client), services::Change::decide(member), CallOptions());
-}
-
 Result<void> client::skip(Client& client, const state::EntryId& entry) {
   return change(detail::ClientAccess::impl_of(client), services::Change::skip(entry), CallOptions());
 }

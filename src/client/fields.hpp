@@ -115,6 +115,13 @@ void visit_fields(T& consumer, Visit&& visit) {
   visit("failure", consumer.failure);
 }
 
+template <Is<Status::DifferingCommand> T, class Visit>
+void visit_fields(T& differing, Visit&& visit) {
+  visit("command", differing.command);
+  visit("outvoted", differing.outvoted);
+  visit("failed", differing.failed);
+}
+
 template <Is<Status::FailedTimers> T, class Visit>
 void visit_fields(T& timers, Visit&& visit) {
   visit("command", timers.command);
@@ -198,11 +205,11 @@ void visit_fields(T& status, Visit&& visit) {
   visit("release", status.release);
   visit("damaged_log", status.damaged_log);
   visit("fragmented", status.fragmented);
-  visit("confirms_answers", status.confirms_answers);
   visit("confirmed_index", status.confirmed_index);
   visit("unconfirmed", status.unconfirmed);
   visit("abstains", status.abstains);
   visit("decision", status.decision);
+  visit("differing_commands", status.differing_commands);
   visit("failed_timers", status.failed_timers);
   visit("expiring_tokens", status.expiring_tokens);
   visit("waits_to_stop", status.waits_to_stop);

@@ -21,8 +21,7 @@ Result<std::vector<std::string>> tables_with_duplicates(Client& client);
 void ask_about_consumer(Client& client, Bytes request, std::chrono::milliseconds wait, Completion done);
 Result<Bytes> ask_about_consumer(Client& client, Bytes request, std::chrono::milliseconds wait);
 
-/// These ask the leader to log a decision; see services::Change.
-Result<void> decide(Client& client, NodeId member);
+/// Asks the leader to log a decision that fails this entry; see services::Change.
 Result<void> skip(Client& client, const state::EntryId& entry);
 
 /// Tells the member of this client.

@@ -13,7 +13,6 @@
 #include <utility>
 #include <vector>
 
-#include "datadir/abstention.hpp"
 #include "datadir/directory_lock.hpp"
 #include "datadir/identity.hpp"
 #include "datadir/layout.hpp"
@@ -43,16 +42,27 @@ struct Opened {
   std::unique_ptr<state::Program> program;
   std::shared_ptr<journal::Journal> journal;
   std::shared_ptr<state::RedoLog> redo_log;
-  bool is_new = false;       ///< this start has created the member
-  bool has_records = false;  ///< the start may redo entries, so it checks the program only afterwards
+  bool is_new = false;          ///< this start has created the member
+  bool has_all_records = true;  ///< false if the redo log of the last run was void
+  bool has_records = false;     ///< the start may redo entries, so it checks the program only afterwards
+};
+
+/// What the earlier runs of a member mean for its votes and its readers.
+struct Inherited {
+  DigestAt mark;             ///< the newest that it has published, as far as it knows
+  bool is_confirmed = true;  ///< false if the database may have what no majority has
+  Index unsure_through;      ///< see agreement::Standing
+  Index readable_from;       ///< its readers may have seen the entries up to here
+  Index held;                ///< an entry that it does not run, because that has crashed it twice or is being skipped
+  Index postponed;           ///< an entry that has crashed it twice, but for which it may have voted before
 };
 
 /// The same parts at the end of a start, with what it has found in the log.
 struct Started : Opened {
   raft::Restored restored;
   std::optional<Error> needs_copy;
-  std::optional<Abstention> abstention;
-  Index postponed;
+  Inherited inherited;
+  bool was_interrupted = false;
   bool was_outvoted = false;
   std::string formation_refusal;
 
@@ -94,10 +104,9 @@ class DataDir {
 
   /// Whether the reason for needs_copy() is that a majority had other data.
   bool was_outvoted() const { return opened_.was_outvoted; }
-  /// Set if the start has stopped before an entry, because this member does not run it.
-  const std::optional<Abstention>& abstention() const { return opened_.abstention; }
-  /// An entry that has crashed this member, which may not abstain from it. The start has stopped before it; 0 if there is none.
-  Index postponed() const { return opened_.postponed; }
+  const Inherited& inherited() const { return opened_.inherited; }
+  /// Whether an earlier run has ended inside a command that has not returned since.
+  bool was_interrupted() const { return opened_.was_interrupted; }
 
   const Identity& identity() const { return opened_.identity; }
   /// Stores durably that the member belongs to this cluster. After an error, nothing has changed.

@@ -57,7 +57,9 @@ BegunTrace begin_trace(files::FileSystem& files, const Options& options, std::op
   const bool is_same_boot = boot != 0 && boot == before.boot;
   const state::CommandTrace::Origin origin{boot, build_id(options.build_id),
                                            is_same_boot ? before.inherited : last_index};
-  BegunTrace begun;
+  BegunTrace begun{
+      .inherited = origin.inherited,
+      .was_interrupted = state::CommandTrace::read_unfinished(files, trace_path(options.data_dir)).has_value()};
   if (interruption) {
     state::UnfinishedCommand& command = interruption->command;
     const bool is_same_build = origin.build == before.build;

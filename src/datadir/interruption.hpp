@@ -35,6 +35,8 @@ struct BegunTrace {
   /// An entry that has ended two runs of this build, and for which this member cannot have voted.
   std::optional<state::EntryId> crashing;
   Index suspect;  ///< an entry that has ended two runs of this build and has never returned, whatever else holds for it
+  Index inherited;               ///< see state::CommandTrace::Origin
+  bool was_interrupted = false;  ///< even if the log has lost that entry
 };
 /// Logs the interruption, if there is one, and begins the trace of this run. `boot`: see state::CommandTrace::Origin.
 BegunTrace begin_trace(files::FileSystem& files, const Options& options, std::optional<Interruption> interruption,

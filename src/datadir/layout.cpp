@@ -82,8 +82,7 @@ Result<void> sync_inherited_files(files::FileSystem& files, const std::filesyste
   const std::filesystem::path state = state_path(data_dir);
   // The start writes the identity again. Of the markers, only the names matter.
   std::vector<std::string> paths{log::synced_position_path(log), state::checkpoint_path(state),
-                                 former_members_path(data_dir),  expected_path(data_dir),
-                                 skipped_path(data_dir),         abstained_path(data_dir)};
+                                 former_members_path(data_dir), expected_path(data_dir), skipped_path(data_dir)};
   const auto names = files.list(log);
   if (!names) return fail(names.error());
   for (const std::string& name : *names) {

@@ -8,11 +8,10 @@
 //   state            a link to the directory state.N with the database. Others like it are copies (state/checkpoints/directory.hpp)
 //   redo/            the effects of the entries since the last checkpoint (redo_owner.hpp)
 //   running          the command that runs, so that the next start knows which one has ended the process (interruption.hpp)
-//   votes            what this member has said about the results of entries (state/apply/own_votes.hpp)
 //
 // These appear when they are needed:
 //
-//   abstained        an entry that this member does not run (abstention.hpp)
+//   differences      the commands for which this member has differed from the others
 //   skipped          the entries that an operator has told it to skip
 //   expected         the address of a cluster that has called this member while it was empty
 //   former_members   the addresses of the other members before `flotilla recover`
@@ -56,14 +55,9 @@ std::string set_aside_path(const std::filesystem::path& data_dir);
 /// The file of state::CommandTrace.
 std::string trace_path(const std::filesystem::path& data_dir);
 
-/// The file of state::OwnVotes.
-inline std::string votes_path(const std::filesystem::path& data_dir) {
-  return data_dir / "votes";
-}
-
-/// The file of an Abstention.
-inline std::string abstained_path(const std::filesystem::path& data_dir) {
-  return data_dir / "abstained";
+/// The file of member::Differences.
+inline std::string differences_path(const std::filesystem::path& data_dir) {
+  return data_dir / "differences";
 }
 
 /// The markers that a running member needs.

@@ -85,7 +85,7 @@ Result<void> open_store(const Start& start, Opened& opened) {
     static_cast<void>(files::write_file_durably(surroundings.files, state::damage_marker(directory.path()), ""));
   if (!store) return fail(store.error());
   opened.store = std::move(*store);
-  const state::RunNotes run{build_id(options.build_id), options.confirm_answers};
+  const state::RunNotes run{build_id(options.build_id)};
   opened.program = std::make_unique<state::Program>(*opened.store,
                                                     state::Program::Settings{options.log_sink, options.build_id, run});
   return {};
@@ -160,6 +160,7 @@ Result<Opened> open(const Start& start, Locked locked) {
   // This comes first, because the store removes the marker of a damage that its checkpoint does not have.
   if (auto voided = void_records_of_wrong_data(files, options, opened); !voided) return fail(voided.error());
   if (auto done = open_store(start, opened); !done) return fail(done.error());
+  opened.has_all_records = owns_redo_log(files, options, opened.identity);
   opened.redo_log = open_redo_log(files, options, opened.identity);
   opened.has_records = !opened.redo_log->is_empty() && opened.log->last_index() > opened.store->applied().index;
   if (auto fits = opened.has_records ? Result<void>() : check_program(opened, options, surroundings.deferred_rows_min);

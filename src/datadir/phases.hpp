@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "datadir/data_dir.hpp"
+#include "datadir/decisions.hpp"
 #include "datadir/interruption.hpp"
 #include "datadir/start.hpp"
 
@@ -34,11 +35,12 @@ Result<Opened> create(const Start& start, Locked locked);
 /// Recovers the log, and returns the database to its checkpoint. Requires: there is an identity.
 Result<Opened> open(const Start& start, Locked locked);
 
-/// Whatever must see every entry is attached to the store: the votes, the safeguards against commands that end the
+/// Whatever must see every entry is attached to the store: the decisions, the safeguards against commands that end the
 /// process, and the journal.
 struct Guarded {
   Opened opened;
   BegunTrace trace;
+  LogAhead ahead;
 };
 Result<Guarded> guard(const Start& start, Opened opened);
 
@@ -50,7 +52,7 @@ struct Redone {
 /// Returns nullopt if the redo log was wrong. It is void then, and the start must begin again.
 Result<std::optional<Redone>> redo_last_run(const Start& start, Guarded guarded);
 
-/// Records the new run in the identity, and runs the commands of the remaining committed entries.
+/// Records the new run in the identity, and runs the commands of the remaining entries that the member had published.
 Result<Started> catch_up(const Start& start, Redone redone);
 
 // ---- for more than one phase

@@ -20,14 +20,16 @@ std::string owner_line(const Identity& identity, std::size_t runs_ago) {
 
 }  // namespace
 
-std::shared_ptr<state::RedoLog> open_redo_log(files::FileSystem& files, const Options& options,
-                                              const Identity& identity) {
-  auto redo = std::make_shared<state::RedoLog>(files, redo_path(options.data_dir), options.disk_reserve_bytes,
-                                               options.log_sink);
+bool owns_redo_log(files::FileSystem& files, const Options& options, const Identity& identity) {
   const std::string last_run = owner_line(identity, 0);
   const std::string owners = files::read_file(files, owner_path(options.data_dir)).value_or("");
-  if (last_run.empty() || !(owners.starts_with(last_run) || owners.ends_with("\n" + last_run)))
-    redo->remove_after(Index{});
+  return !last_run.empty() && (owners.starts_with(last_run) || owners.ends_with("\n" + last_run));
+}
+
+std::shared_ptr<state::RedoLog> open_redo_log(files::FileSystem& files, const Options& options,
+                                              const Identity& identity) {
+  auto redo = std::make_shared<state::RedoLog>(files, redo_path(options.data_dir));
+  if (!owns_redo_log(files, options, identity)) redo->remove_after(Index{});
   return redo;
 }
 

@@ -18,7 +18,9 @@
 
 namespace flotilla::datadir {
 
-/// Removes the segments unless they belong to the last run of `identity`.
+/// Whether the segments belong to the last run of `identity`.
+bool owns_redo_log(files::FileSystem& files, const Options& options, const Identity& identity);
+/// Removes the segments unless they do.
 std::shared_ptr<state::RedoLog> open_redo_log(files::FileSystem& files, const Options& options,
                                               const Identity& identity);
 /// Passes the redo log on to the newest run of `identity`. Call it before that identity is stored. The previous run stays an owner,

@@ -186,23 +186,24 @@ Result<void> replay_entries(Replayer& replayer, const state::Store& store, log::
 }  // namespace
 
 Result<void> redo(const Options& options, state::Store& store, log::Log& log, const state::RedoLog& redo_log,
-                  const std::function<void(bool)>& pause) {
+                  Index last, const std::function<void(bool)>& pause) {
   store.machine().replay_check() = state::ReplayCheck(log.recovered().marks);
   const auto may_redo = [&](const raft::Entry& entry, const state::RedoRecord& record) {
     // The other members skip this entry too, so a record from before that decision must not count.
     const bool contradicts_skip = record.effects.code != static_cast<std::uint16_t>(Errc::command_failed) &&
+                                  !record.is_decided &&
                                   store.machine().safeguards().skipped.contains(state::id_of(entry));
     return record.belongs_to(entry) && !contradicts_skip;
   };
-  Replayer replayer(options, store, log, log.last_index(), pause);
+  Replayer replayer(options, store, log, last, pause);
   state::RedoSegment segment;
   std::vector<raft::Entry> read_ahead;
   std::span<const raft::Entry> entries;
-  for (Index next = store.applied().index.next(); next <= log.last_index(); next = store.applied().index.next()) {
+  for (Index next = store.applied().index.next(); next <= last; next = store.applied().index.next()) {
     if (next - segment.first >= segment.records.size()) segment = redo_log.read(next);
     if (next - segment.first >= segment.records.size()) break;
     if (entries.empty()) {
-      auto more = read(log, next, log.last_index());
+      auto more = read(log, next, last);
       if (!more) return fail(more.error());
       entries = read_ahead = std::move(*more);
     }

@@ -12,10 +12,10 @@
 
 namespace flotilla::datadir {
 
-/// Redoes entries for as long as the redo log has their records. All of these are committed, because this member has applied them.
+/// Redoes the entries up to `last`, for as long as the redo log has their records.
 /// After `diverged` or `damaged`, a record was wrong, and the store cannot be used any more. Otherwise like replay().
 Result<void> redo(const Options& options, state::Store& store, log::Log& log, const state::RedoLog& redo_log,
-                  const std::function<void(bool)>& pause);
+                  Index last, const std::function<void(bool)>& pause);
 
 /// Applies the entries up to `last`, so that readers do not see an older state than before. Returns `diverged` if a
 /// command no longer has the same effect as when it first ran, and `unknown_command` if this program lacks a command.

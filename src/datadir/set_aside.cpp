@@ -43,9 +43,9 @@ Result<void> set_aside(const std::filesystem::path& data_dir, const Confirm& con
   if (!names) return fail(names.error());
   // The log is moved first and the identity last. If this is interrupted in between, a start refuses the directory
   // because its log is missing, and so never uses a part of the files.
-  std::vector<std::string> paths{log_path(data_dir),   state_path(data_dir),          skipped_path(data_dir),
-                                 trace_path(data_dir), former_members_path(data_dir), redo_path(data_dir),
-                                 votes_path(data_dir), abstained_path(data_dir)};
+  std::vector<std::string> paths{log_path(data_dir),        state_path(data_dir),          skipped_path(data_dir),
+                                 trace_path(data_dir),      former_members_path(data_dir), redo_path(data_dir),
+                                 differences_path(data_dir)};
   for (const std::string& name : *names) {
     if (name.starts_with("state.") || name == "rolled_back" || name == journal::spool_name)
       paths.push_back(data_dir / name);

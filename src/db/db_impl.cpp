@@ -43,7 +43,6 @@
 #include "flotilla/model/tokens.hpp"
 #include "net/links/mux.hpp"
 #include "net/port/stream_mux.hpp"
-#include "state/apply/own_votes.hpp"
 
 namespace flotilla::detail {
 namespace {
@@ -340,26 +339,6 @@ void DbImpl::barrier(IndexCompletion done, const CallOptions& call, Index at_lea
   member_->barrier(std::move(done), call, at_least);
 }
 
-void DbImpl::when_confirmed(const DigestAt& seen, std::function<void(Result<void>)> done, const CallOptions& call) {
-  if (auto refused = refuse()) return done(fail(std::move(*refused)));
-  member_->when_confirmed(seen, std::move(done), call);
-}
-
-Result<void> DbImpl::await_confirmed(const DigestAt& seen, const CallOptions& call) {
-  if (is_confirmed(seen)) return {};
-  const auto promise = std::make_shared<std::promise<Result<void>>>();
-  auto confirmed = promise->get_future();
-  when_confirmed(
-      seen, [promise](Result<void> result) { promise->set_value(std::move(result)); }, call);
-  return confirmed.get();
-}
-
-std::uint64_t DbImpl::database_number() const {
-  state::OwnVotes::Copy votes;
-  member_->storage().store().machine().votes().update(votes);
-  return votes.database;
-}
-
 Result<ReadTxn> DbImpl::read_local() {
   if (auto refused = refuse()) return fail(std::move(*refused));
   return member_->read();
@@ -372,16 +351,11 @@ std::uint64_t DbImpl::applied_time() {
 Result<ReadTxn> DbImpl::read_after(Index at_least, const CallOptions& call) {
   if (auto refused = refuse()) return fail(std::move(*refused));
   if (would_block_itself()) return fail(Error(Errc::would_deadlock));
-  const auto deadline = net::until(call.timeout.value_or(options().command_timeout));
   std::promise<Result<Index>> promise;
   auto future = promise.get_future();
   member_->barrier([&promise](Result<Index> result) { promise.set_value(std::move(result)); }, call, at_least);
   if (auto reached = future.get(); !reached) return fail(reached.error());
-  auto txn = read_local();
-  if (!txn || at_least || member_->is_confirmed({txn->index(), txn->digest()})) return txn;
-  // The transaction has also seen entries that came after the barrier.
-  const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
-  return await_confirmed({txn->index(), txn->digest()}, {.timeout = left}).map([&] { return std::move(*txn); });
+  return read_local();
 }
 
 void DbImpl::change(member::Change change, Done done, const CallOptions& call, files::Cancelled cancelled) {

@@ -56,14 +56,9 @@ class DbImpl {
   /// Returns the log time of the newest applied entry, or 0 if the member no longer works.
   std::uint64_t applied_time();
   std::optional<Error> unverified() const { return member_->unverified(); }
+  /// Set while this member lacks its data, or has not regained it after a reboot.
+  std::optional<Error> unreadable() const { return member_->storage().store().unreadable(); }
   std::shared_ptr<const member::AgreedTime> agreed_time() const { return member_->agreed_time(); }
-  /// See flotilla/detail/host.hpp.
-  bool is_confirmed(const DigestAt& seen) { return !refuse() && member_->is_confirmed(seen); }
-  void when_confirmed(const DigestAt& seen, std::function<void(Result<void>)> done, const CallOptions& call);
-  /// The blocking form of when_confirmed().
-  Result<void> await_confirmed(const DigestAt& seen, const CallOptions& call);
-  /// Grows whenever the data of this member is replaced.
-  std::uint64_t database_number() const;
   /// See member::Applier::read_at().
   void read_at(Index index, std::function<void(Result<ReadTxn>)> done) { member_->read_at(index, std::move(done)); }
   Result<ReadTxn> read_after(Index at_least, const CallOptions& call);

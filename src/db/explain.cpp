@@ -30,7 +30,8 @@ CommandEffect::Run why_not(const state::CommandPayload& payload, std::uint64_t t
   if (before && (dropped || std::any_of(before->begin(), before->end(), is_call)))
     return CommandEffect::Run::repeated_call;
   const bool is_late = !result && result.error() == Errc::timeout && payload.request.is_late_at(time);
-  const bool is_skipped = !result && detail::cause_of(result.error()).has(detail::Cause::skipped_entry);
+  const auto has_cause = [&](detail::Cause cause) { return !result && detail::cause_of(result.error()).has(cause); };
+  const bool is_skipped = has_cause(detail::Cause::skipped_entry) || has_cause(detail::Cause::dispute);
   const bool refused = dropped || is_late || is_skipped || (!result && result.error() == Errc::session_full);
   return refused || payload.request.id.empty() ? CommandEffect::Run::refused : CommandEffect::Run::repeated_request;
 }

@@ -12,18 +12,6 @@
 
 namespace flotilla::detail {
 
-bool Host::is_confirmed(const SeenState& seen) const {
-  DbImpl* const impl = DbAccess::impl_of(db_);
-  return impl != nullptr && impl->is_confirmed({seen.index, seen.digest});
-}
-
-void Host::when_confirmed(const SeenState& seen, std::function<void(Result<void>)> done,
-                          const CallOptions& call) const {
-  DbImpl* const impl = DbAccess::impl_of(db_);
-  if (impl == nullptr) return done(fail(DbAccess::moved_from()));
-  impl->when_confirmed({seen.index, seen.digest}, std::move(done), call);
-}
-
 Result<model::Answer<Bytes>> Host::run_query(std::string_view name, const std::vector<Bytes>& args,
                                              const model::QueryOptions& options, const Abandoned& abandoned) const {
   return DbAccess::impl_of(db_)->queries().run(name, args, options, abandoned);
@@ -33,12 +21,6 @@ void Host::start_query(std::string_view name, std::vector<Bytes> args, const mod
                        AnswerCompletion done, Abandoned abandoned) const {
   DbAccess::impl_of(db_)->queries().start({std::string(name), std::move(args), options}, std::move(done),
                                           std::move(abandoned));
-}
-
-Result<model::Answer<Bytes>> Host::query_confirmed(std::string_view name, const std::vector<Bytes>& args,
-                                                   const model::Caller& caller, const Abandoned& abandoned) const {
-  DbImpl* const impl = DbAccess::impl_of(db_);
-  return impl != nullptr ? impl->queries().run_confirmed(name, args, caller, abandoned) : fail(DbAccess::moved_from());
 }
 
 std::shared_ptr<void> Host::offer_query(const std::string& name, model::QueryFn run) const {
@@ -55,8 +37,8 @@ void Host::run_long_read(std::function<void()> work, CompletionOf<void> done, Ab
                                          .fail = [done = std::move(done)](const Error& why) { done(fail(why)); }});
 }
 
-void Host::make_backup_to_send(CompletionOf<Backup> done, Abandoned abandoned, Consistency consistency) const {
-  db::make_backup(*DbAccess::impl_of(db_), db::Job::Kind::copy, std::move(done), std::move(abandoned), consistency);
+void Host::make_backup_to_send(CompletionOf<Backup> done, Abandoned abandoned) const {
+  db::make_backup(*DbAccess::impl_of(db_), db::Job::Kind::copy, std::move(done), std::move(abandoned));
 }
 
 void Host::run_handler(bool is_visitor, std::function<void()> work, CompletionOf<void> done,

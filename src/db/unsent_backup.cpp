@@ -46,27 +46,13 @@ Result<Backup> write_backup(detail::DbImpl& db, const JobLimits& terms, Job::Cop
   return made ? open_and_remove(path, std::move(room)) : fail(made.error());
 }
 
-/// The newest state includes that of the backup, unless the database was replaced in between.
-Result<Backup> write_confirmed_backup(detail::DbImpl& db, const JobLimits& terms, Job::CopyPermit room) {
-  const std::uint64_t database = db.database_number();
-  Result<Backup> made = write_backup(db, terms, std::move(room));
-  if (!made) return made;
-  const auto newest = db.read_local().map([](const ReadTxn& txn) { return DigestAt{txn.index(), txn.digest()}; });
-  if (!newest) return fail(newest.error());
-  if (const auto confirmed = db.await_confirmed(*newest, {}); !confirmed) return fail(confirmed.error());
-  if (db.database_number() == database) return made;
-  return fail(Errc::diverged, "the database of this member was replaced during the backup. Try again");
-}
-
 }  // namespace
 
-void make_backup(detail::DbImpl& db, Job::Kind kind, CompletionOf<Backup> done, detail::Abandoned abandoned,
-                 Consistency consistency) {
-  const auto write = consistency == Consistency::local ? write_backup : write_confirmed_backup;
+void make_backup(detail::DbImpl& db, Job::Kind kind, CompletionOf<Backup> done, detail::Abandoned abandoned) {
   db.jobs().submit({.kind = kind,
                     .limits = {.abandoned = std::move(abandoned)},
-                    .run = [&db, done, write](const JobLimits& terms,
-                                              Job::CopyPermit room) { done(write(db, terms, std::move(room))); },
+                    .run = [&db, done](const JobLimits& terms,
+                                       Job::CopyPermit room) { done(write_backup(db, terms, std::move(room))); },
                     .fail = [done](const Error& why) { done(fail(why)); }});
 }
 

@@ -29,10 +29,8 @@ class BackupFile {
 
 namespace flotilla::db {
 
-/// Makes a backup in a job of this kind. It needs as much space as the data. `done` runs on any thread. Unless
-/// `consistency` is local, the job also waits until that data is confirmed.
-void make_backup(detail::DbImpl& db, Job::Kind kind, CompletionOf<Backup> done, detail::Abandoned abandoned = {},
-                 Consistency consistency = Consistency::local);
+/// Makes a backup in a job of this kind. It needs as much space as the data. `done` runs on any thread.
+void make_backup(detail::DbImpl& db, Job::Kind kind, CompletionOf<Backup> done, detail::Abandoned abandoned = {});
 
 /// Removes what backups have left in the data directory, because the process ended.
 void remove_unsent_backups(const std::filesystem::path& data_dir);

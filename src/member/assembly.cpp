@@ -43,6 +43,7 @@ Assembly::~Assembly() {
 Driver::Events Assembly::driver_events() {
   return {.begin = [this] { return begin_turn(); },
           .send = {},
+          .logged = [this](Index first, Index last) { applying_.logged(first, last); },
           .ready = [this](raft::Ready ready) { take(std::move(ready)); },
           .end = [this] { end_turn(); },
           .log = {.durable = {},
@@ -103,7 +104,6 @@ bool Assembly::begin_turn() {
 
 void Assembly::take(raft::Ready ready) {
   for (const state::Decision& decision : applying_.confirming().committed(ready.committed)) faults_.decided(decision);
-  applying_.queue().add(std::move(ready.committed));
   for (const raft::ReadState& read : ready.reads) {
     if (!reporting_.readiness().answer(read)) requests_.answer(read);
   }
@@ -128,7 +128,7 @@ void Assembly::end_turn() {
     tick_after(Duration{});
   }
   applying_.end_turn(requests_.is_waiting());
-  requests_.confirmed();
+  driver_.core().try_leaving_joint();
   if (driver_.core().has_ready()) driver_.schedule();  // a confirmation may have ended a joint configuration
   faults_.end_turn();
   reporting_.end_turn();
@@ -139,7 +139,7 @@ void Assembly::applied(const Applier::Report& progress) {
   storage_.checkpoints().applied(progress.bytes);
   if (driver_.has_stopped()) return;
   applying_.applied(progress);
-  requests_.applied(progress.ended);
+  requests_.applied(progress.ended.sequences);
   faults_.check_applied(progress);
   leading_.leadership().advance_migration();
   leading_.timers().advance();
@@ -148,7 +148,7 @@ void Assembly::applied(const Applier::Report& progress) {
 
 void Assembly::installed(const Applier::Report& progress) {
   faults_.installed(progress);
-  requests_.applied(progress.ended);
+  requests_.applied(progress.ended.sequences);
   faults_.check_applied(progress);
 }
 

@@ -76,8 +76,9 @@ class Assembly {
   bool is_leader() const { return reporting_.board().is_leader(); }
   ClusterId cluster_id() const { return reporting_.board().cluster_id(); }
   std::optional<MemberInfo> leader() const { return reporting_.board().leader(); }
-  /// For tests that check the state of the consensus core.
+  /// For tests that check the state of the consensus core, and the votes.
   const raft::Core& core() const { return driver_.core(); }
+  const Confirming& confirming() const { return applying_.confirming(); }
 
  private:
   Driver::Events driver_events();

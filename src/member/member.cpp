@@ -21,10 +21,8 @@ namespace {
 Index awaited_at_start(const datadir::DataDir& data_dir) {
   const raft::Restored& restored = data_dir.restored();
   if (data_dir.needs_copy()) return {};
-  if (data_dir.postponed()) return restored.applied_index;
-  if (!data_dir.abstention()) return std::max(restored.commit_index, restored.applied_index);
-  // An only member decides by itself. Any other would have to wait for its cluster.
-  return data_dir.is_alone() ? restored.entries.back().index : restored.applied_index;
+  // An only member decides by itself about an entry that it holds back. Any other would have to wait for its cluster.
+  return data_dir.inherited().held && data_dir.is_alone() ? restored.entries.back().index : restored.applied_index;
 }
 
 }  // namespace
@@ -198,22 +196,7 @@ std::optional<Error> Member::refuse(std::string_view name, std::span<const std::
 }
 
 void Member::barrier(IndexCompletion done, const CallOptions& call, Index at_least) {
-  submit({.done = std::move(done), .at_least = at_least, .is_local = static_cast<bool>(at_least)}, call);
-}
-
-bool Member::is_confirmed(const DigestAt& seen) const {
-  return data_dir_.store().machine().votes().judge(seen) == state::OwnVotes::Verdict::released;
-}
-
-void Member::when_confirmed(const DigestAt& seen, std::function<void(Result<void>)> done, const CallOptions& call) {
-  if (is_confirmed(seen)) return done({});
-  const auto ended = [this, seen, done = std::move(done)](const Result<Index>& reached) {
-    if (!reached) return done(fail(reached.error()));
-    if (is_confirmed(seen)) return done({});
-    done(fail(Errc::diverged,
-              "the database of this member was replaced before a majority had confirmed the read. Try again"));
-  };
-  submit({.done = ended, .at_least = seen.index}, call);
+  submit({.done = std::move(done), .at_least = at_least}, call);
 }
 
 void Member::submit(Reads::Barrier barrier, const CallOptions& call) {
@@ -251,6 +234,7 @@ void Member::backup(std::filesystem::path path, std::function<void(Result<void>)
     if (!data_dir_.store().applied_index()) {
       return then(fail(Errc::not_found, "this member has no data yet, so no backup was made. Back up another member"));
     }
+    if (auto why = data_dir_.store().unreadable()) return then(fail(std::move(*why)));
     bulk_->post([this, path, cancelled, then = std::move(then), cluster_id = data_dir_.identity().cluster_id] {
       then(datadir::reserve_for_optional_work(data_dir_.journal(), options_).and_then([&](std::uint64_t reserve) {
         return data_dir_.store().disk().backup(path, cluster_id, reserve, cancelled);

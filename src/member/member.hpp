@@ -70,11 +70,8 @@ class Member {
                std::uint64_t until = 0, const state::CallerName& caller = {});
   bool has_command(std::string_view name) const;
   /// Waits until this member has applied `at_least`. If that is 0, it waits until everything that was committed before the call is
-  /// applied and confirmed.
+  /// applied.
   void barrier(IndexCompletion done, const CallOptions& call, Index at_least = {});
-  /// See flotilla/detail/host.hpp.
-  bool is_confirmed(const DigestAt& seen) const;
-  void when_confirmed(const DigestAt& seen, std::function<void(Result<void>)> done, const CallOptions& call);
   void change(Change change, std::function<void(Result<void>)> done, const CallOptions& call,
               files::Cancelled cancelled = {});
   void compact(std::function<void(Result<void>)> done);
@@ -89,6 +86,9 @@ class Member {
     if (data_dir_.program().pass().is_pending) [[unlikely]] {
       if (auto why = unverified()) return fail(std::move(*why));
     }
+    // A fenced store has the better explanation.
+    if (auto why = data_dir_.store().unreadable(); why && !data_dir_.store().fenced()) [[unlikely]]
+      return fail(std::move(*why));
     return data_dir_.store().read();
   }
   /// Set until the program is known to fit the rows. So long, the member refuses reads and commands.
@@ -107,12 +107,13 @@ class Member {
   std::optional<MemberInfo> leader() const { return assembly_->leader(); }
 
   const Options& options() const { return options_; }
-  /// The newest commit index that this member knew when it was opened. DB::open() waits until it is applied. 0 if this
+  /// DB::open() waits until this entry is applied. 0 if this
   /// member first needs another database.
   Index committed_at_start() const { return committed_at_start_; }
-  /// For tests that check a member from outside: its files, and its consensus core.
+  /// For tests that check a member from outside: its files, its consensus core and its votes.
   const datadir::DataDir& storage() const { return data_dir_; }
   const raft::Core& core() const { return assembly_->core(); }
+  const Confirming& confirming() const { return assembly_->confirming(); }
   std::uint64_t session() const { return calls_.session(); }
   std::size_t pending_calls() const { return calls_.size(); }
   /// Thread: any.

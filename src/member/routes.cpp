@@ -11,32 +11,36 @@ namespace flotilla::member {
 namespace {
 
 services::Consensus::Events consensus_events(Loop& loop, const Receivers& to) {
-  return {.message =
-              [to](raft::Message message) {
-                to.driver.core().step(std::move(message));
-                to.driver.schedule();
-              },
-          .clock = [to](NodeId member, std::uint64_t time) { to.leading.timekeeper().heard(member, time); },
-          .copy_wanted = [to](NodeId member, Index at_least) { to.storage.snapshots().heal(member, at_least); },
-          .shortage =
-              [to](NodeId member, std::optional<Errc> why) {
-                to.storage.space().heard(member, why, to.driver.core().configuration());
-              },
-          .fenced = [to](NodeId member, bool fenced) { to.applying.agreement().set_fenced(member, fenced); },
-          .unreachable =
-              [to](NodeId member, bool ended) {
-                to.driver.core().unreachable(member, ended);
-                to.driver.schedule();
-              },
-          .has_data = [to] { return to.driver.core().holds_entries(); },
-          .refuse = [to](const net::Hello& member) { return to.discovery.runs().refuse(member); },
-          // A link calls this, and stopping the member destroys that link. So the member stops in a later task of the
-          // loop.
-          .rolled_back = [&loop,
-                          to](const Error& why) { loop.post([&faults = to.faults, why] { faults.rolled_back(why); }); },
-          .votes = [to](NodeId member,
-                        const services::VoteReport& report) { to.applying.confirming().heard(member, report); },
-          .connected = [to](NodeId member) { to.applying.confirming().connected(member); }};
+  return {
+      .message =
+          [to](raft::Message message) {
+            to.driver.core().step(std::move(message));
+            to.driver.schedule();
+          },
+      .clock = [to](NodeId member, std::uint64_t time) { to.leading.timekeeper().heard(member, time); },
+      .copy_wanted = [to](NodeId member, Index at_least) { to.storage.snapshots().heal(member, at_least); },
+      .shortage =
+          [to](NodeId member, std::optional<Errc> why) {
+            to.storage.space().heard(member, why, to.driver.core().configuration());
+          },
+      .fenced = [to](NodeId member,
+                     bool fenced) { to.applying.fenced().set(member, fenced, to.driver.core().configuration()); },
+      .unreachable =
+          [to](NodeId member, bool ended) {
+            to.driver.core().unreachable(member, ended);
+            to.driver.schedule();
+          },
+      .has_data = [to] { return to.driver.core().holds_entries(); },
+      .refuse = [to](const net::Hello& member) { return to.discovery.runs().refuse(member); },
+      // A link calls this, and stopping the member destroys that link. So the member stops in a later task of the
+      // loop.
+      .rolled_back = [&loop,
+                      to](const Error& why) { loop.post([&faults = to.faults, why] { faults.rolled_back(why); }); },
+      .report = [to](NodeId member, const auto& report) { to.applying.confirming().heard(member, report); },
+      .confirmation = [to](NodeId member, const auto& votes) { to.applying.confirming().heard(member, votes); },
+      .records_wanted = [to](NodeId member, Index first) { to.applying.confirming().records_wanted(member, first); },
+      .records = [to](NodeId member, const auto& answer) { to.applying.confirming().heard(member, answer); },
+      .connected = [to](NodeId member) { to.applying.confirming().connected(member); }};
 }
 
 services::Forwarding::Events forwarding_events(const Receivers& to) {

@@ -382,8 +382,11 @@ void Core::campaign() {
   state_->campaign();
   state_->check();
 }
-void Core::settle_configuration(Index index) {
-  if (std::exchange(state_->settled_configuration, index) >= index) return;
+void Core::guard_voters(std::function<bool(const Configuration&)> allows) {
+  state_->allows_voters = std::move(allows);
+}
+
+void Core::try_leaving_joint() {
   if (state_->leading() != nullptr && state_->configuration().joint() && state_->own_term_committed())
     state_->follow_configuration();
 }
@@ -478,6 +481,10 @@ NodeId Core::ahead() const {
 std::optional<Index> Core::forgotten() const {
   return state_->forgotten;
 }
+const Entry& Core::unapplied_at(Index index) const {
+  return state_->tail.at(index);
+}
+
 std::vector<Entry> Core::unapplied(EntryType type) const {
   const Tail& tail = state_->tail;
   std::vector<Entry> found;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <memory>
 #include <optional>
@@ -112,9 +113,11 @@ class Core {
   /// Starts an election now, if this member may become leader. For tests, and for the start of a one-member cluster.
   void campaign();
 
-  /// The voters change again, and a joint configuration ends, only if the newest configuration is at `index` or before it. The
-  /// caller can thus let its state machine catch up with one change before the next. At first, nothing is held back.
-  void settle_configuration(Index index);
+  /// From now on, the voters change, a member is removed, and a joint configuration ends, only if `allows` accepts the wanted voters. The caller can
+  /// thus let its state machine catch up first. It is asked last, when nothing else is in the way.
+  void guard_voters(std::function<bool(const Configuration& wanted)> allows);
+  /// Ends a committed joint configuration if the guard allows that now.
+  void try_leaving_joint();
 
   /// A reluctant member leaves elections to the others. It stands for one only if no other member has done so for ten
   /// times as long as usual, because its log may be needed.
@@ -176,6 +179,8 @@ class Core {
   bool holds_entries() const;
   /// Returns the entries of this type that follow the last applied one.
   std::vector<Entry> unapplied(EntryType type) const;
+  /// Requires: the log has this entry, and it follows the last applied one.
+  const Entry& unapplied_at(Index index) const;
   /// For a leader: true if this follower has everything that was committed one tick ago. A learner may then be
   /// promoted.
   bool caught_up(NodeId member) const;

@@ -78,16 +78,19 @@ std::optional<Error> Core::State::refuse_change(const Configuration& wanted) con
     return Error(Errc::overloaded,
                  "another change of members is in progress. This one was not started. Try again later");
   }
-  if (configuration_index() > settled_configuration && voters_changed(configuration().members, wanted.members) > 0) {
-    return Error(Errc::overloaded,
-                 "no majority has confirmed the last change of members, or the voters differ about a later entry. This "
-                 "change was not started. Check the status, and try again");
-  }
   if (!would_have_quorum(wanted))
     return Error(
         Errc::overloaded,
         "this leader has not heard lately from a majority of the wanted voters. Nothing was changed. Start them first",
         flotilla::detail::Cause::unchanged);
+  const bool removes =
+      std::ranges::any_of(configuration().members, [&](const MemberInfo& one) { return !wanted.contains(one.id); });
+  if ((removes || voters_changed(configuration().members, wanted.members) > 0) && !allows_voters(wanted)) {
+    return Error(Errc::overloaded,
+                 "the present or the wanted voters have not confirmed the newest entries. Nothing was changed. Check "
+                 "the status, and try again",
+                 flotilla::detail::Cause::unchanged);
+  }
   return std::nullopt;
 }
 
@@ -154,7 +157,7 @@ void Core::State::drop_old_configurations() {
 void Core::State::follow_configuration() {
   FLOTILLA_ASSERT(leading() != nullptr);
   if (configuration_index() > commit_index) return;
-  if (configuration().joint()) return configuration_index() <= settled_configuration ? leave_joint() : void();
+  if (configuration().joint()) return allows_voters({configuration().members, {}}) ? leave_joint() : void();
   if (must_leave()) transfer_and_step_down();
 }
 

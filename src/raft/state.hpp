@@ -251,8 +251,9 @@ struct Core::State {
   bool leader_ended = false;
   Index
       origin_index;  ///< where the data ends that this member had before it belonged to a cluster; see Core::bootstrap()
-  Index settled_configuration{~std::uint64_t{0}};  ///< see Core::settle_configuration()
-  bool reluctant = false;                          ///< see Core::set_reluctant()
+  /// See Core::guard_voters().
+  std::function<bool(const Configuration&)> allows_voters = [](const Configuration&) { return true; };
+  bool reluctant = false;  ///< see Core::set_reluctant()
 
   /// The highest index at which the leader of this term has proved, in this run, that the logs match. What the leader
   /// remembers from before a restart proves nothing, because this member's disk may have lost it.

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
+#include "datadir/decisions.hpp"
 #include "datadir/directory_lock.hpp"
 #include "datadir/interruption.hpp"
 #include "datadir/journal_marker.hpp"
@@ -365,6 +366,9 @@ Result<void> History::set_skipped(state::Store& store, Index last) {
     log_line(log_sink_or_default(options_.log_sink), LogLevel::warning, "{}", interruption->text());
   }
   store.machine().safeguards().skipped = std::move(*skipped);
+  const auto ahead = datadir::look_ahead(*log_, store.applied());
+  if (!ahead) return fail(ahead.error());
+  datadir::follow_decisions(ahead->decisions, *log_, log_->recovered().known_committed(), store.machine().safeguards());
   return {};
 }
 

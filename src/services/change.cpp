@@ -94,7 +94,7 @@ std::optional<Change> decode_change(std::string_view bytes) {
   change.kind = Kind{kind};
   change.id = NodeId{in.u64()};
   change.to = NodeId{in.u64()};
-  if (kind == 0 || kind > static_cast<std::uint8_t>(Kind::skip)) return std::nullopt;
+  if (kind == 0 || (kind > static_cast<std::uint8_t>(Kind::transfer) && change.kind != Kind::skip)) return std::nullopt;
   if (!decode_members(in, change.members)) return std::nullopt;
   if (change.kind == Kind::configure && !decode_members(in, change.seen)) return std::nullopt;
   if (change.kind == Kind::skip) change.entry = {Index{in.u64()}, in.u32()};

@@ -25,8 +25,7 @@ struct Change {
     replace = 4,
     configure = 5,
     transfer = 6,
-    decide = 7,  ///< the members have computed different writes, and the data of `id` is to count
-    skip = 8,    ///< the command of `entry` hangs or crashes the members, and is to fail
+    skip = 8,  ///< the command of `entry` hangs or crashes the members, and is to fail
   };
   Kind kind = Kind::configure;
   /// The member to promote or to remove. replace: the old member. transfer: the leader, or 0 if it is not known yet.
@@ -47,11 +46,7 @@ struct Change {
   static Change replace(NodeId old, MemberInfo replacement);
   static Change configure(std::vector<MemberInfo> members, std::vector<MemberInfo> seen = {});
   static Change transfer(std::optional<NodeId> to);
-  static Change decide(NodeId id) { return {Kind::decide, id, {}, {}}; }
   static Change skip(const state::EntryId& entry) { return {Kind::skip, {}, {}, {}, {}, entry}; }
-
-  /// Whether it asks for a decision, which leaves the members as they are.
-  bool is_decision() const { return kind == Kind::decide || kind == Kind::skip; }
 
   friend bool operator==(const Change&, const Change&) = default;
 };

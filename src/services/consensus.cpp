@@ -15,13 +15,16 @@ namespace {
 /// A new member lists nobody yet. All others call it, and the leader may be the last.
 constexpr std::ptrdiff_t unlisted_max = raft::members_max;
 // The sender's clock, a request for a copy of the receiver's database, the sender's
-// lack of space, whether it is fenced, its Candidacy, and its votes. All other frames are Raft messages.
+// lack of space, whether it is fenced, its Candidacy, and the frames of votes.hpp. All other frames are Raft messages.
 constexpr std::uint8_t clock_frame = 64;
 constexpr std::uint8_t copy_frame = 66;
 constexpr std::uint8_t shortage_frame = 67;
 constexpr std::uint8_t fenced_frame = 68;
 constexpr std::uint8_t candidacy_frame = 69;
-constexpr std::uint8_t votes_frame = 70;
+constexpr std::uint8_t report_frame = 70;
+constexpr std::uint8_t confirmation_frame = 71;
+constexpr std::uint8_t records_wanted_frame = 72;
+constexpr std::uint8_t records_frame = 73;
 
 net::Frame number_to_frame(std::uint8_t type, std::uint64_t number) {
   std::string body;
@@ -222,11 +225,30 @@ Candidacy Consensus::candidacy_of(NodeId member) const {
   return at == candidacies_.end() ? Candidacy{.is_fit = is_connected(member)} : at->second;
 }
 
-bool Consensus::tell_votes(NodeId member, std::string report) {
+net::Link* Consensus::open_link(NodeId member) {
   FLOTILLA_ASSERT_ON(context_.loop);
   const auto at = receivers_.find(member);
-  return at != receivers_.end() && at->second.link->up() && may_speak() &&
-         at->second.link->send(net::to_frame(votes_frame, std::move(report)));
+  return at != receivers_.end() && at->second.link->up() && may_speak() ? at->second.link.get() : nullptr;
+}
+
+bool Consensus::tell(NodeId member, const agreement::Report& report) {
+  net::Link* const link = open_link(member);
+  return link != nullptr && link->send(net::to_frame(report_frame, services::encode(report)));
+}
+
+bool Consensus::tell(NodeId member, const agreement::Confirmation& confirmation) {
+  net::Link* const link = open_link(member);
+  return link != nullptr && link->send(net::to_frame(confirmation_frame, services::encode(confirmation)));
+}
+
+bool Consensus::tell(NodeId member, const RecordsAnswer& answer) {
+  net::Link* const link = open_link(member);
+  return link != nullptr && link->send(net::to_frame(records_frame, services::encode(answer)));
+}
+
+bool Consensus::ask_for_records(NodeId member, Index first) {
+  net::Link* const link = open_link(member);
+  return link != nullptr && link->send(number_to_frame(records_wanted_frame, first.value));
 }
 
 void Consensus::ask_for_copy(NodeId member, Index at_least) {
@@ -271,14 +293,32 @@ void Consensus::dial_back(const net::Hello& hello) {
   receiver->second.link->dial_soon();
 }
 
+/// Returns false if the frame is malformed.
+bool Consensus::receive_votes(NodeId from, const net::ReceivedFrame& frame) {
+  const std::string_view body = frame.body.view();
+  if (frame.type == report_frame) {
+    if (!services::decode(body, report_)) return false;
+    events_.report(from, report_);
+  } else if (frame.type == confirmation_frame) {
+    if (!services::decode(body, confirmation_)) return false;
+    events_.confirmation(from, confirmation_);
+  } else if (frame.type == records_wanted_frame) {
+    Decoder in(body);
+    const Index first{in.u64()};
+    if (!in.done()) return false;
+    events_.records_wanted(from, first);
+  } else {
+    const auto answer = decode_records_answer(body);
+    if (!answer) return false;
+    events_.records(from, *answer);
+  }
+  return true;
+}
+
 /// Handles what is no Raft message. Returns false if the frame is one, or is malformed.
 bool Consensus::receive_news(NodeId from, const net::ReceivedFrame& frame) {
   Decoder in(frame.body.view());
-  if (frame.type == votes_frame) {
-    const auto report = decode_report(frame.body.view());
-    if (report) events_.votes(from, *report);
-    return report.has_value();
-  }
+  if (frame.type >= report_frame && frame.type <= records_frame) return receive_votes(from, frame);
   if (frame.type == candidacy_frame) {
     const Candidacy candidacy{.priority = in.u32(), .is_fit = in.u8() == 1, .map_bytes = in.u64()};
     if (in.done()) candidacies_[from] = candidacy;

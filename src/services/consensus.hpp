@@ -60,7 +60,10 @@ class Consensus final : public Service {
     std::function<std::optional<Error>(const net::Hello&)> refuse;
     /// Another member knows a newer run of this member. From now on, this member sends no messages.
     std::function<void(const Error&)> rolled_back;
-    std::function<void(NodeId, const VoteReport&)> votes = [](NodeId, const VoteReport&) {};
+    std::function<void(NodeId, const agreement::Report&)> report = [](NodeId, const auto&) {};
+    std::function<void(NodeId, const agreement::Confirmation&)> confirmation = [](NodeId, const auto&) {};
+    std::function<void(NodeId, Index first)> records_wanted = [](NodeId, Index) {};
+    std::function<void(NodeId, const RecordsAnswer&)> records = [](NodeId, const auto&) {};
     /// A link to that member has come up.
     std::function<void(NodeId)> connected = [](NodeId) {};
   };
@@ -94,8 +97,11 @@ class Consensus final : public Service {
   void tell(const Candidacy& candidacy);
   /// Returns what the member has said last on a connection that is still open.
   Candidacy candidacy_of(NodeId member) const;
-  /// Sends the result of encode_report(). Returns false if the link is down or full.
-  bool tell_votes(NodeId member, std::string report);
+  /// These four return false if the link is down or full.
+  bool tell(NodeId member, const agreement::Report& report);
+  bool tell(NodeId member, const agreement::Confirmation& confirmation);
+  bool tell(NodeId member, const RecordsAnswer& answer);
+  bool ask_for_records(NodeId member, Index first);
   /// Asks a member for a copy of its database.
   void ask_for_copy(NodeId member, Index at_least);
   /// Disconnects the members that `refuse` now refuses, because more may be known about their runs.
@@ -115,6 +121,9 @@ class Consensus final : public Service {
   void lost(net::LinkServer::ConnectionId connection);
   void unreachable(NodeId id, const Error& why);
   bool may_speak();
+  /// Returns nullptr if nothing may be sent to this member now.
+  net::Link* open_link(NodeId member);
+  bool receive_votes(NodeId from, const net::ReceivedFrame& frame);
   Result<void> admit(net::LinkServer::ConnectionId connection, const net::Hello& hello);
   void receive(net::LinkServer::ConnectionId connection, net::ReceivedFrame frame);
   void tell_all(std::uint8_t type, std::uint64_t number);
@@ -139,6 +148,8 @@ class Consensus final : public Service {
   std::map<NodeId, state::Run> newest_runs_;
   RareLine malformed_;
   state::CommandPayload command_;  ///< of the entry that is being checked; kept for its memory
+  agreement::Report report_;       ///< likewise
+  agreement::Confirmation confirmation_;
   net::LinkServer server_;
 };
 

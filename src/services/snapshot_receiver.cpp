@@ -31,7 +31,6 @@ struct SnapshotReceiver::Arriving {
   Term term;  ///< of the leader that sends it
   Index index;
   Term index_term;
-  std::optional<Backing> backing;
   state::SnapshotWriter::Options wanted;
   std::uint64_t received = 0;  ///< on the loop
   std::uint64_t written = 0;   ///< on the loop: bytes that the sender knows to be written
@@ -98,7 +97,6 @@ void SnapshotReceiver::begin(ConnectionId connection, std::string_view body) {
   arriving->wanted.bytes = in.u64();
   arriving->wanted.hash.high = in.u64();
   arriving->wanted.hash.low = in.u64();
-  if (in.ok() && !in.done()) arriving->backing = {Index{in.u64()}, {Index{in.u64()}, in.u64()}, Index{in.u64()}};
   arriving->index = index;
   arriving->index_term = index_term;
   const bool again = arriving_ && arriving_->connection == connection;
@@ -122,7 +120,6 @@ void SnapshotReceiver::begin(ConnectionId connection, std::string_view body) {
     server_.drop(arriving_->connection);
     senders_.erase(arriving_->connection);
     lose();
-    arriving_->backing = arriving->backing;
     return go_on(connection, term);
   }
   if (arriving_) server_.drop(std::exchange(arriving_, nullptr)->connection);
@@ -244,7 +241,7 @@ void SnapshotReceiver::finished(const std::shared_ptr<Arriving>& arriving, Resul
                     applied.error().message());
     return refuse(arriving->connection, applied.error().message());
   }
-  complete_ = Complete{std::move(*applied), loop_.now(), arriving->backing};
+  complete_ = Complete{std::move(*applied), loop_.now()};
   answer(arriving->connection, State::complete, arriving->wanted.bytes, {});
 }
 

@@ -39,8 +39,6 @@ class SnapshotReceiver final : public Service {
   std::optional<state::Applied> take(Index index);
   /// The last entry of a complete snapshot that was not taken yet.
   std::optional<Index> complete() const { return complete_ ? std::optional(complete_->applied.index) : std::nullopt; }
-  /// What came with that snapshot; nullopt if the sender's cluster does not rely on votes. Requires: complete().
-  const std::optional<Backing>& backing() const { return complete_->backing; }
   /// Adds the snapshot that is arriving, if any.
   void report(std::vector<SnapshotTransfer>& transfers) const;
   /// Returns an error while the leader offers a snapshot that ends after `applied`, and the disk has no room for it.
@@ -66,7 +64,6 @@ class SnapshotReceiver final : public Service {
   struct Complete {
     state::Applied applied;
     Duration at{};
-    std::optional<Backing> backing;
   };
   struct NoRoom {
     Error why;

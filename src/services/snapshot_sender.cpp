@@ -203,12 +203,6 @@ void SnapshotSender::begin(Transfer& transfer) {
       .u64(copy.bytes())
       .u64(copy.hash().high)
       .u64(copy.hash().low);
-  if (const auto backing = events_.backing(transfer.receiver.id))
-    Encoder(body)
-        .u64(backing->confirmed.value)
-        .u64(backing->vote.index.value)
-        .u64(backing->vote.digest)
-        .u64(backing->decision.value);
   transfer.link->send(net::to_frame(snapshot_begin_frame, std::move(body)));
 }
 

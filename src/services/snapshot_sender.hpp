@@ -29,7 +29,6 @@ class SnapshotSender final : public Service {
     std::function<void(NodeId receiver)> failed;
     /// The database of this member is damaged, so no receiver accepts a copy of it.
     std::function<void(const Error&)> damaged = [](const Error&) {};
-    std::function<std::optional<Backing>(NodeId receiver)> backing = [](NodeId) { return std::nullopt; };
   };
   /// `worker` runs the slow work: making the copy and reading it.
   SnapshotSender(const Context& context, Executor& worker, state::Store& store, const state::Directory& directory,

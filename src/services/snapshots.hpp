@@ -7,7 +7,6 @@
 
 #include "raft/ready.hpp"
 #include "services/service.hpp"
-#include "services/votes.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::services {

@@ -120,7 +120,6 @@ Result<Index> Disk::finish_checkpoint(NewCheckpoint& checkpoint, const std::func
   if (RedoLog* const redo_log = machine_.redo_log();
       redo_log != nullptr && index && *index && redo_hold_.use_count() == 1)
     redo_log->trim(*index);
-  if (index && *index) machine_.votes().save(*index);
   return index;
 }
 
@@ -160,6 +159,21 @@ std::uint64_t Disk::growth_allowed(const Options& options) const {
   const std::uint64_t disk = (free - std::min(free, options.disk_reserve_bytes)) / 4;
   const std::uint64_t growth = std::min(growth_per_content * contents, disk);
   return std::min({std::max(growth, growth_bytes_min), room, std::uint64_t{options.checkpoint_growth_bytes}});
+}
+
+std::uint64_t Disk::redo_bytes() const {
+  return machine_.redo_log() == nullptr ? 0 : machine_.redo_log()->appended_bytes();
+}
+
+std::uint64_t Disk::limit_redo_log(const Options& options, bool serves_others) const {
+  constexpr std::uint64_t bytes_min = 2U << 20;
+  constexpr std::uint64_t bytes_max = 256U << 20;
+  constexpr std::uint64_t tail_bytes_max = 32U << 20;
+  const std::uint64_t free = free_disk_bytes();
+  const std::uint64_t spare = free - std::min(free, options.disk_reserve_bytes);
+  if (RedoLog* const redo_log = machine_.redo_log())
+    redo_log->keep_tail(serves_others ? std::min(spare / 32, tail_bytes_max) : 0);
+  return std::clamp(spare / 8, bytes_min, bytes_max);
 }
 
 // --- Loss and damage

@@ -81,6 +81,11 @@ class Disk {
   /// Returns by how much the database may grow from one checkpoint to the next. A small database may grow only a little,
   /// so that its file stays small, and none may fill the disk.
   std::uint64_t growth_allowed(const Options& options) const;
+  /// How much the redo log has got since the start.
+  std::uint64_t redo_bytes() const;
+  /// Returns how much it may get from one checkpoint to the next, and fits the tail that outlasts checkpoints to the free
+  /// space too. That tail is only kept if it `serves_others`.
+  std::uint64_t limit_redo_log(const Options& options, bool serves_others) const;
 
   // ---- copies
 

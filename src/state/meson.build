@@ -3,6 +3,6 @@ foreach folder : ['values', 'access', 'rows', 'copies', 'txn', 'earlier', 'apply
   subdir(folder)
 endforeach
 state_lib = static_library('state', state_sources, override_options: large_units[state_sources.length()],
-  dependencies: [commands_dep, encoding_dep, engine_dep, raft_dep, openssl_dep])
-state_dep = declare_dependency(link_with: state_lib, dependencies: [commands_dep, encoding_dep, engine_dep, raft_dep])
+  dependencies: [commands_dep, encoding_dep, engine_dep, agreement_dep, openssl_dep])
+state_dep = declare_dependency(link_with: state_lib, dependencies: [commands_dep, encoding_dep, engine_dep, agreement_dep])
 flotilla_parts += [state_lib]

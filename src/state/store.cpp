@@ -87,7 +87,8 @@ Result<std::unique_ptr<Store>> Store::open_compacted(const std::filesystem::path
   auto made = open_beside(directory);
   // No restart returns to the checkpoint that compact_to() made. So while the copy catches up, it may reuse its pages.
   if (made) (*made)->databases_.current()->environment().let_go();
-  if (made) (*made)->machine_.safeguards() = machine_.safeguards();  // it applies entries again
+  if (made) (*made)->machine_.keep_redo_log(machine_.redo_log_, false);
+  if (made) (*made)->machine_.safeguards() = machine_.safeguards();  // for entries whose records are lost
   return made;
 }
 
@@ -125,21 +126,21 @@ void Store::close() {
 // --- Applying
 
 Result<std::vector<Outcome>> Store::apply(std::span<const raft::Entry> entries) {
-  return machine_.apply(*databases_.current(), entries);
+  return machine_.apply(*databases_.current(), entries, {.is_ahead = false});
 }
 
 Result<void> Store::redo(std::span<const raft::Entry> entries, std::span<const RedoRecord> records) {
-  return machine_.apply(*databases_.current(), entries, records).map([](const auto&) {});
+  return machine_.apply(*databases_.current(), entries, {.is_ahead = false, .records = records}).map([](const auto&) {
+  });
 }
 
-void Store::keep_redo_log(std::shared_ptr<RedoLog> redo_log) {
-  redo_log->remove_after(applied().index);
-  machine_.keep_redo_log(std::move(redo_log));
+Result<std::vector<Outcome>> Store::run_ahead(std::span<const raft::Entry> entries) {
+  FLOTILLA_ASSERT(machine_.redo_log() != nullptr);
+  return machine_.apply(*databases_.current(), entries, {.is_ahead = true});
 }
 
-void Store::join_votes(NodeId self, bool waits, const std::string& votes_path) {
-  machine_.votes().keep(*options_.files, votes_path, waits);
-  machine_.vote_as(self);
+Result<void> Store::publish(Index through, const StateMachine::Note& note) {
+  return machine_.publish(*databases_.current(), through, note);
 }
 
 void Store::redo_effects() {
@@ -201,7 +202,6 @@ Result<void> Store::adopt(Store& other, const std::function<Result<void>()>& pub
   machine_.adopt(other.machine_);
   if (RedoLog* const redo_log = machine_.redo_log(); redo_log != nullptr)
     is_copy ? redo_log->trim(disk_.last_checkpoint().index) : redo_log->remove_after(Index{});
-  machine_.votes().save(disk_.last_checkpoint().index);
   if (!is_copy) feed_.replaced({applied().index, applied().digest});
   if (EffectSink* const sink = machine_.effect_sink(); sink != nullptr && !is_copy)
     sink->replaced({applied().index, applied().digest}, applied().time);
@@ -215,6 +215,20 @@ void Store::fence(Errc why) {
 }
 
 // --- Reading
+
+std::optional<Error> Store::unreadable() const {
+  const Index needed{readable_from_.load(std::memory_order_acquire)};
+  const Index applied = applied_index();
+  // A new member may stand in for a lost one, whose readers have seen the entries before its admission.
+  if (applied >= needed && machine_.is_admitted()) return std::nullopt;
+  const std::string_view why = !applied || !machine_.is_admitted() ? "has no data yet"
+                               : needed == never
+                                   ? "has data that no majority has confirmed yet"
+                                   : "has not yet regained the data that it had before its machine stopped";
+  return Error(Errc::no_leader, fmt::format("this member {}, so it cannot be read. Read on another member, or wait "
+                                            "until this one is ready. If this lasts, see `flotilla status`",
+                                            why));
+}
 
 std::shared_ptr<const StoredSchema> Store::schema() const {
   return databases_.get()->catalog()->schema;

@@ -2,6 +2,7 @@
 // what is stored.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <filesystem>
 #include <functional>
@@ -79,17 +80,22 @@ class Store {
   /// Like apply(), but repeats what each entry did in an earlier run, without its command. It needs a record for each entry,
   /// and the first entry must follow applied(). damaged: a record does not fit the database.
   [[nodiscard]] Result<void> redo(std::span<const raft::Entry> entries, std::span<const RedoRecord> records);
-  /// From now on, apply() appends to this log, a checkpoint trims it, and a snapshot empties it. Call it before other threads
-  /// use the store.
-  void keep_redo_log(std::shared_ptr<RedoLog> redo_log);
-  /// Makes this the store of the member `self`, whose answers wait for votes if `waits`. `votes_path`: see OwnVotes::keep(). Call it
-  /// before the first entry is applied.
-  void join_votes(NodeId self, bool waits, const std::string& votes_path);
+  /// Like apply(), but the batches stay pending, so only later batches see them. machine().votes() says which entries it has run. It
+  /// may run none, if the next one needs LMDB itself or the buffer is full: try again once batches are published. A batch that the
+  /// write buffer cannot keep runs as a *trial*: it leaves only its votes and records, which apply() redoes later.
+  [[nodiscard]] Result<std::vector<Outcome>> run_ahead(std::span<const raft::Entry> entries);
+  /// Publishes the pending batches that end at or before this entry. Thread: apply, or one other while run_ahead() runs.
+  [[nodiscard]] Result<void> publish(Index through, const StateMachine::Note& note);
+  /// Undoes all pending batches. Their records stay, so their entries are redone. An error is a local fault.
+  [[nodiscard]] Result<void> drop_pending() { return machine_.drop_pending(*databases_.current()); }
+  /// From now on, entries that have a record in this log are redone, and the others get one. If a record does not fit the
+  /// database, the error is `diverged`. A checkpoint trims the log, and a snapshot empties it. Call it before other threads use the store.
+  void keep_redo_log(std::shared_ptr<RedoLog> redo_log) { machine_.keep_redo_log(std::move(redo_log), true); }
   /// From now on, the payload of each entry for apply() is its EffectRecord. A crash no longer finds the last checkpoint intact.
   void redo_effects();
-  /// What the database includes since the last apply(), install() or adopt(). Thread: apply.
+  /// What is published. Thread: apply.
   const Applied& applied() const { return machine_.applied(); }
-  /// The last entry that the newest committed transaction includes.
+  /// The last entry that readers see.
   Index applied_index() const { return machine_.applied_index(); }
   /// See state::due_timers().
   Result<DueTimers> due_timers(std::uint64_t time, std::string_view from,
@@ -117,6 +123,11 @@ class Store {
 
   /// Begins a read transaction on the newest committed transaction. Errors: too_many_readers, forked, closed.
   [[nodiscard]] Result<ReadTxn> read() const { return databases_.read(); }
+  /// Says why read() must not serve users now, although it works. Their reads would show too little, or what may not count.
+  std::optional<Error> unreadable() const;
+  /// Users may read once this entry is published. `never` lasts until the next call, for data that no majority has confirmed.
+  static constexpr Index never{UINT64_MAX};
+  void set_readable_from(Index index) { readable_from_ = index.value; }
   /// The stored schema as of the last commit; nullptr if there is none.
   std::shared_ptr<const StoredSchema> schema() const;
   /// Whether `id` was once a member and has been removed, as of applied_index() or later.
@@ -139,6 +150,7 @@ class Store {
   Feed feed_;
   StateMachine machine_;
   Disk disk_{options_, databases_, machine_};
+  std::atomic<std::uint64_t> readable_from_ = 0;
 };
 
 /// True on the apply thread while it runs a command, of any database of this process.

@@ -94,6 +94,7 @@ struct Cluster::Parts {
   auto pass_time(Pass pass);
   void outside_members(std::function<void()> act);
   void strike();
+  void separate(std::size_t one, std::size_t other, Duration span);
   std::optional<std::string> unsettled() const;
   /// Whether a migration step is about to start by itself. Requires: all members run.
   bool has_due_step() const;
@@ -227,7 +228,7 @@ void Cluster::Parts::strike() {
   const std::size_t other = scheduler.below(machines.size());
   Machine& machine = *machines[member];
   if (!machine.running()) return;
-  switch (scheduler.below(6)) {
+  switch (scheduler.below(7)) {
     case 0: machine.kill(); return start_later(member);
     case 1:
       history ? machine.kill() : machine.lose_power([this] { return scheduler.chance(0.5); });
@@ -235,12 +236,24 @@ void Cluster::Parts::strike() {
     case 2: return machine.close([this, member] { start_later(member); });
     case 3: return machine.pause(scheduler.now() + scheduler.between(10ms, 3s));
     case 4: return network.reset(machine.host(), host_of(other));
-    default:
-      network.partition(machine.host(), host_of(other));
-      scheduler.at(scheduler.now() + scheduler.between(100ms, 5s), nullptr, [this, member, other, since = settled] {
-        if (since == settled) network.heal(host_of(member), host_of(other));
-      });
+    case 5: return separate(member, other, scheduler.between(100ms, 5s));
+    default: {
+      // A leader that is cut off still runs the calls that it gets, and drops them when it hears of its successor.
+      const auto leads = [](const auto& one) { return one->running() && one->member().is_leader(); };
+      const auto leader = static_cast<std::size_t>(std::ranges::find_if(machines, leads) - machines.begin());
+      const Duration span = scheduler.between(1s, 5s);
+      for (std::size_t follower = 0; follower < machines.size() && leader < machines.size(); ++follower) {
+        if (follower != leader) separate(leader, follower, span);
+      }
+    }
   }
+}
+
+void Cluster::Parts::separate(std::size_t one, std::size_t other, Duration span) {
+  network.partition(host_of(one), host_of(other));
+  scheduler.at(scheduler.now() + span, nullptr, [this, one, other, since = settled] {
+    if (since == settled) network.heal(host_of(one), host_of(other));
+  });
 }
 
 /// Says what keeps the members from having the same state, if anything.
@@ -267,7 +280,6 @@ std::optional<std::string> Cluster::Parts::unsettled() const {
     }
     if (status.diverged) return fmt::format("member {}: {}", i, status.diverged->message());
     if (status.unconfirmed) return fmt::format("member {}: {}", i, status.unconfirmed->message());
-    if (history && status.confirmed_index < status.applied_index) return "the last commands are not confirmed";
     if (std::ranges::count(status.steps, Status::Step::State::running, &Status::Step::state) > 0)
       return "a step still runs";
     const ReadResult txn = machines[i]->member().read();

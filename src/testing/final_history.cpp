@@ -7,41 +7,31 @@
 #include "base/printable.hpp"
 #include "commands/command_label.hpp"
 #include "state/apply/observed_commands.hpp"
-#include "state/values/digest.hpp"
 
 namespace flotilla::testing {
 
 Commands FinalHistory::watch(const Commands& commands, const Machine& machine) {
-  Runner& runner = runners_[&machine];
-  runner.votes = {};
-  return state::observed(commands, [this, &runner](state::CommandRun run) {
-    runner.runs.erase(run.index);
+  Runs& unvoted = unvoted_[&machine] = {};
+  return state::observed(commands, [this, &unvoted](state::CommandRun run) {
+    unvoted.erase(run.index);
     if (!run.result) return;
-    runner.runs[run.index] = {
+    unvoted[run.index] = {
         std::string(parse_label(run.command).name), {run.args.begin(), run.args.end()}, std::move(*run.result)};
-    runs_[run.index].insert(runner.runs[run.index]);
+    runs_[run.index].insert(unvoted[run.index]);
   });
 }
 
 void FinalHistory::collect_votes(const Machine& machine) {
   if (!machine.running()) return;
-  Runner& runner = runners_.at(&machine);
-  const state::VoteChain& chain = runner.votes.chain;
-  const std::uint64_t database = runner.votes.database;
-  const Index known = chain.last();
-  machine.member().storage().store().machine().votes().update(runner.votes);
-  const Index after = runner.votes.database == database ? std::max(known, chain.first()) : chain.first();
-  for (Index index = after.next(); chain.has(index); ++index) {
-    const std::uint64_t digest = chain.at(index).digest;
-    State& reached = states_[index][digest];
-    reached.digest_before = chain.at(index.previous()).digest;
-    // A crash may have undone this run, and a decision may have made the entry fail since.
-    const state::Effect failure{.code = static_cast<std::uint16_t>(Errc::command_failed)};
-    const auto run = runner.runs.find(index);
-    if (run != runner.runs.end() && digest != state::next_digest(reached.digest_before, index, failure))
-      reached.runs.insert(run->second);
+  const Runs runs = std::exchange(unvoted_.at(&machine), {});
+  const state::StateMachine& applying = machine.member().storage().store().machine();
+  if (runs.empty() && applying.votes_base() == std::exchange(collected_[&machine], applying.votes_base())) return;
+  auto [index, digest] = applying.votes_base();
+  for (const agreement::Vote& vote : applying.votes()) {
+    State& reached = states_[++index][vote.digest];
+    reached.digest_before = std::exchange(digest, vote.digest);
+    if (const auto run = runs.find(index); run != runs.end()) reached.runs.insert(run->second);
   }
-  runner.runs.erase(runner.runs.begin(), runner.runs.upper_bound(chain.last()));
 }
 
 Completion FinalHistory::noting_answer(std::string_view command, std::span<const std::string_view> args,

@@ -13,7 +13,6 @@
 
 #include "flotilla/command.hpp"
 #include "flotilla/db.hpp"
-#include "state/apply/own_votes.hpp"
 #include "testing/machine.hpp"
 
 namespace flotilla::testing {
@@ -22,7 +21,7 @@ class FinalHistory {
  public:
   /// Returns the same commands, whose runs on this machine are recorded. To be called for each start.
   Commands watch(const Commands& commands, const Machine& machine);
-  /// Finds out which digests the machine's runs have led to. To be called after each event, because a snapshot replaces them.
+  /// Finds out which digests the machine's runs have led to. To be called after each event, because the next batch replaces them.
   void collect_votes(const Machine& machine);
   /// Returns a completion that also records the result of this call.
   Completion noting_answer(std::string_view command, std::span<const std::string_view> args,
@@ -44,12 +43,10 @@ class FinalHistory {
     std::uint64_t digest_before = 0;
     std::set<Success> runs;  ///< several if only their results differ
   };
-  struct Runner {
-    state::OwnVotes::Copy votes;
-    std::map<Index, Success> runs;  ///< those that have no vote yet
-  };
+  using Runs = std::map<Index, Success>;
 
-  std::map<const Machine*, Runner> runners_;
+  std::map<const Machine*, Runs> unvoted_;                  ///< the runs of the current event
+  std::map<const Machine*, DigestAt> collected_;            ///< the base of the votes that were collected last
   std::map<Index, std::set<Success>> runs_;                 ///< of all members
   std::map<Index, std::map<std::uint64_t, State>> states_;  ///< by entry and digest
   std::map<Success, std::size_t> answers_;                  ///< how many calls have got each

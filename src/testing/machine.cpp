@@ -119,6 +119,15 @@ void Machine::crash() {
   throw StopMember("the command has crashed");
 }
 
+/// The exception leaves the command as in crash(), but no other thread ever hears of it.
+void Machine::hang() {
+  if (!running() || running_->closing) crash();
+  trace_at_crash_ = read_trace();
+  running_->threads->apply_loop.stop();
+  scheduler_.prolong_current(scheduler_.now() + std::chrono::days(365));
+  throw StopMember("the command hangs");
+}
+
 /// The member is calling, so it can be destroyed only after the current event. None of its threads runs again.
 void Machine::end_process() {
   if (trace_at_crash_) return;

@@ -65,6 +65,8 @@ class Machine {
   void kill();
   /// Ends the process from inside a command, as a segmentation fault does. Requires: MachineOptions::on_crash.
   [[noreturn]] void crash();
+  /// Makes the command that calls this never return. The other threads go on until kill(). During a start, it is a crash().
+  [[noreturn]] void hang();
   /// Closes the member as DB::close() does: it transfers its leadership, stops, and lets its threads finish. `closed` runs
   /// when it no longer runs, unless something else ended it before.
   void close(std::function<void()> closed = {});

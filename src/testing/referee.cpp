@@ -56,25 +56,25 @@ Commands Referee::watch(const Commands& commands, const std::string& runner) {
   return state::observed(as_in_a_member, [this, runner](state::CommandRun run) {
     compare({runner, std::string(run.command), std::move(run.result), run.threw, std::move(run.writes),
              std::move(run.timer_arguments)},
-            run.index, run.args);
+            run);
   });
 }
 
-void Referee::compare(Run run, Index index, const Args& args) {
-  const auto [at, is_first] = first_runs_.try_emplace(index, run);
+void Referee::compare(Run run, const state::CommandRun& where) {
+  const auto [at, is_first] = first_runs_[where.index].try_emplace({where.term, where.digest_before}, run);
   if (is_first || difference_) return;
   const Run& first = at->second;
   const std::string different = describe(first, run);
   if (different.empty()) return;
   std::string arguments;
-  for (const std::string_view arg : args) arguments += (arguments.empty() ? "" : ", ") + in_quotes(arg);
+  for (const std::string_view arg : where.args) arguments += (arguments.empty() ? "" : ", ") + in_quotes(arg);
   difference_.emplace(
       Errc::diverged,
       fmt::format(
           "the command '{}' did not do the same each time that it ran for entry {}, with the arguments ({}): {}. "
           "A command may use only its arguments and its transaction: no clock, no random numbers of its own, no "
           "global variables and no addresses",
-          first.command, index.value, arguments, different));
+          first.command, where.index.value, arguments, different));
 }
 
 /// Returns an empty text if both did the same.

@@ -1,9 +1,11 @@
 // Finds commands that do not do the same each time that they run for a log entry.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "flotilla/command.hpp"
@@ -21,7 +23,7 @@ class Referee {
   Commands watch(const Commands& commands, const std::string& runner);
   bool ran(Index index) const { return first_runs_.contains(index); }
   /// What the first run for this entry changed. Requires: there was one.
-  const std::vector<Write>& writes(Index index) const { return first_runs_.at(index).writes; }
+  const std::vector<Write>& writes(Index index) const { return first_runs_.at(index).begin()->second.writes; }
   /// The first difference between two runs, as a `diverged` error.
   const std::optional<Error>& difference() const { return difference_; }
 
@@ -35,9 +37,10 @@ class Referee {
     Bytes timer_arguments;
   };
   static std::string describe(const Run& first, const Run& later);
-  void compare(Run run, Index index, const Args& args);
+  void compare(Run run, const state::CommandRun& where);
 
-  std::map<Index, Run> first_runs_;
+  /// By the term and the digest before, because members also run entries that they later drop.
+  std::map<Index, std::map<std::pair<Term, std::uint64_t>, Run>> first_runs_;
   std::optional<Error> difference_;
 };
 

@@ -98,6 +98,8 @@ class SimScheduler {
   /// Makes the next event of this actor take until `until`. Its changes are visible immediately. The tasks that it
   /// posts arrive at the end, and the other events of the actor wait until then.
   void prolong(const void* actor, Duration until) { prolonged_[actor] = until; }
+  /// Does that for the event that runs now.
+  void prolong_current(Duration until) { told_at_ = until; }
   /// Makes each event of this actor take a random time of at most `longest`, in the same way.
   void set_event_time(const void* actor, Duration longest) { event_times_[actor] = longest; }
   /// The time when tasks arrive that the current event posts. Not before now.

@@ -54,6 +54,7 @@ class Client {
   Answer ask_to_read(const char* how, const Object& object);
   Answer ask(const std::string& request, Kind kind);
   void check_index(const std::string& request, Kind kind, const Indexes::Newest& before, std::uint64_t index);
+  static bool is_disputed(const Answer& answer);
   void check_error(const std::string& request, const Answer& answer);
   bool connect();
   /// Returns nothing if the connection is lost, or if the answer takes too long.

@@ -168,6 +168,7 @@ class Cluster:
         self.random = random.Random(seed)
         self.buffers = random.Random(seed)  # apart, because the number of starts depends on timing
         self.version = 1
+        self.has_run_edits = False
         self.expected_differences = 0  # the log lines about different data that edited builds have caused
         self.problems = []
         self.network = Network(range(1, count + 2))

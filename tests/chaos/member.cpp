@@ -34,7 +34,6 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <flotilla/detail/host.hpp>
 #include <flotilla/flotilla.hpp>
 
 #include "commands.hpp"
@@ -131,15 +130,10 @@ class Service {
 
   void read(const Words& words, Answer answer) {
     const bool is_local = words[1] == "local" || is_weakened_;
-    const auto look = [this, is_local, table = words[2], key = words[3], answer] {
+    const auto look = [this, table = words[2], key = words[3], answer] {
       const ReadResult txn = db_.read();
       if (!txn) return answer(failure(txn.error()));
-      const std::string text = ok(txn->index().value, value(*txn, table, key));
-      if (is_local) return answer(text);
-      detail::Host(db_).when_confirmed(
-          detail::SeenState::of(*txn),
-          [answer, text](const Result<void>& done) { answer(done ? text : failure(done.error())); },
-          {.timeout = std::chrono::seconds(2)});
+      answer(ok(txn->index().value, value(*txn, table, key)));
     };
     if (is_local) return look();
     db_.barrier([look, answer](const Result<Index>& reached) { reached ? look() : answer(failure(reached.error())); },

@@ -360,7 +360,8 @@ def upgrade(cluster):
 
 def edit(cluster):
     """restart members with builds in which a command was edited without a new version, also while one is cut off"""
-    before = cluster.count_lines("has differed from")
+    cluster.has_run_edits = True
+    before = cluster.count_lines("has computed something else than the majority")
     for _ in range(2):
         for member, build in zip(cluster.random.sample(cluster.members, len(cluster.members)), itertools.cycle((1, 2, 0))):
             restart(cluster, member, build)
@@ -377,7 +378,7 @@ def edit(cluster):
             time.sleep(0.1)
     cluster.expect(time.monotonic() < end, "calls did not succeed again after edited builds had run")
     cluster.sleep(2, 2)  # members compare their data once more each second, and log what they find
-    cluster.expected_differences += cluster.count_lines("has differed from") - before
+    cluster.expected_differences += cluster.count_lines("has computed something else than the majority") - before
 
 
 def restart(cluster, member, build):

@@ -147,7 +147,8 @@ def run(arguments):
         table = disturb(cluster, clients, arguments)
     totals = clients.report("end")
     cluster.check_contents()
-    cluster.expect(cluster.count_lines("has differed from") == cluster.expected_differences, "members had different data")
+    cluster.expect(cluster.count_lines("has computed something else than the majority") == cluster.expected_differences, "members had different data")
+    cluster.expect(cluster.has_run_edits or not cluster.count_lines("no majority has computed"), "a call was disputed")
     if arguments.nemesis == ["edit"]:
         cluster.expect(cluster.expected_differences > 0, "the edited builds never wrote different data")
     print(f"\nrepairs: {cluster.count_lines('this member serves again')} databases, {cluster.count_lines('joins as a new one. Check')} directories")

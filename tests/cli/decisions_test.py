@@ -109,71 +109,60 @@ class Hangs(FatalCase):
 
 
 class Differences(FatalCase):
-    def value(self, members):
-        """Returns what all members have stored."""
-        self.wait_for_all(members)
-        value, = {member.http('GET', '/tables/t/now')[:2] for member in members}
-        self.assertEqual(value[0], 200)
-        self.check_whole(members)
-        return value[1]
+    def check_clock_fails(self, members):
+        refusal = self.refusal('call', '-c', members[-1].address, '--request-id', 'order', 'read_clock', 'now')
+        self.assertIn('read_clock', refusal)
+        for member in members:
+            self.assertEqual(member.http('GET', '/tables/t/now')[0], 404)
 
-    def differ_without_the_third(self, members):
-        members[2].close()
-        caller = self.call_beside(members[0], '--request-id', 'order', 'read_clock', 'now')
+    def check_no_snapshots(self, members):
+        self.assertEqual([member.status()['snapshots_installed'] for member in members], self.snapshots)
 
-        def status():
-            ran = self.program.attempt('status', '-c', members[0].address)
-            text = ' '.join(ran.stdout.split())
-            return ran.returncode == 2 and 'different writes for the command read_clock' in text and text
-        self.assertIn(f'It lacks the vote of {members[2].address}', wait_until('the status names the command', status))
-        self.assertNotEqual(caller.poll(), 0)
-        self.assertEqual([member.status()['decision'] for member in members[:2]], ['', ''])
+    def cluster(self, *options, first_program=None):
+        members = super().cluster(*options, first_program=first_program)
+        self.snapshots = [member.status()['snapshots_installed'] for member in members]
+        return members
 
-    def test_a_command_that_reads_a_clock_leads_to_a_decision(self):
+    def test_a_command_that_reads_a_clock_fails(self):
         members = self.cluster()
-        self.assertIn('nothing to decide',
-                      self.refusal('decide', '-c', members[0].address, '--yes', members[1].address))
-        result = members[1].run('call', '--request-id', 'order', 'read_clock', 'now')
-        self.assertIn(self.value(members), result)
-        self.assertRegex(self.wait_for_all(members), '- The cluster has logged a decision: .* the command read_clock')
+        self.check_clock_fails(members)
+        self.assertIn('The command read_clock does not compute the same on all members. 1 call has failed',
+                      self.wait_for_all(members))
+        self.assertIn('flotilla_disputed_calls_total{command="read_clock"} 1', members[0].http('GET', '/metrics')[1])
+        self.check_whole(members, 'now')
+        self.check_no_snapshots(members)
 
-    def test_two_voters_that_differ_wait_for_the_third(self):
-        members = self.cluster()
-        self.differ_without_the_third(members)
-        members[2].start(self.program)
-        self.value(members)
-        self.assertIn('No answer was taken back', self.wait_for_all(members))
-
-    def test_an_operator_decides_between_two_voters(self):
+    def test_two_voters_that_differ_go_on_without_the_third(self):
         first, second, third = members = self.cluster()
-        self.differ_without_the_third(members)
-        chosen = second.run('get', '--local', '--raw', 't', 'now')
-        self.assertNotEqual(first.run('get', '--local', '--raw', 't', 'now'), chosen)
-        decide = ('decide', '-c', first.address)
-        self.assertIn('does not answer', self.refusal(*decide, '--yes', third.address))
-        self.assertIn('not a member', self.refusal(*decide, '--yes', '127.0.0.1:1'))
-        unconfirmed = self.program.attempt(*decide, second.address)  # nobody answers yes
-        self.assertIn('CAN TAKE BACK ANSWERS', ' '.join(unconfirmed.stdout.split()))
-        self.assertIn('Nothing was changed', unconfirmed.stderr)
-        self.program.run(*decide, '--yes', second.address)
+        third.close()
+        self.check_clock_fails([first, second])
         self.write(first, 'meanwhile')
         third.start(self.program)
-        self.assertEqual(self.value(members), chosen)
-        self.assertIn(f'an operator has chosen the data of {second.address}', self.wait_for_all(members))
+        self.wait_for_all(members)
+        self.check_whole(members, 'now')
 
-    def test_an_operator_decides_if_answers_do_not_wait(self):
-        members = self.cluster('--set', 'confirm_answers=false')
-        first, second, _ = members
-        chosen = second.run('call', '--raw', 'read_clock', 'now')
+    def test_an_outvoted_member_takes_the_writes_of_the_majority_and_is_named_until_a_new_build(self):
+        west = Program(self.program.path, {'WEST': '1'})
+        outvoted, second, third = members = self.cluster(first_program=west)
+        self.assertEqual(outvoted.run('call', '--raw', 'read_zone', 'zone'), 'east')
+        self.assertEqual(outvoted.run('get', '--local', '--raw', 't', 'zone'), 'east')
+        self.check_whole(members)
+        self.check_no_snapshots(members)
 
-        def advises_it():
-            status = self.program.attempt('status', '-c', first.address).stdout
-            return '`flotilla decide MEMBER`' in ' '.join(status.split())
-        wait_until('the status advises a decision', advises_it)
-        self.program.run('decide', '-c', first.address, '--yes', second.address)
-        wait_until('all have that data', lambda: all(
-            member.http('GET', '/tables/t/now')[:2] == (200, chosen) for member in members))
-        self.assertEqual(self.value(members), chosen)
+        outvoted.close()
+        outvoted.start(west)
+        outvoted.wait()
+        self.assertEqual(outvoted.status()['differing_commands'],
+                         [{'command': 'read_zone', 'outvoted': 1, 'failed': 0}])
+        self.assertIn('flotilla_outvoted_calls_total{command="read_zone"} 1', outvoted.http('GET', '/metrics')[1])
+        self.assertIn(f'The majority has outvoted {outvoted.address} in 1 call.', self.wait_for_all([second]))
+
+        third.close()
+        third.options += ('--set', 'build_id=repaired')
+        third.start(self.program)
+        third.wait()
+        wait_until('the list is cleared', lambda: not outvoted.status()['differing_commands'])
+        self.assertNotIn('read_zone', self.wait_for_all(members))
 
 
 if __name__ == '__main__':

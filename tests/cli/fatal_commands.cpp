@@ -42,7 +42,11 @@ CommandFn writing_before(void (*fatal)()) {
 int main(int count, char** words) {
   Commands commands = standard_commands();
   commands.add(redis::data_types().for_database());
-  commands.add("crash", writing_before(write_to_a_forbidden_page));
+  commands.add("crash", writing_before([] {
+                 // A member runs an entry while it stores it. Some tests need the entry to be committed when the members crash.
+                 if (std::getenv("CRASH_LATE") != nullptr) ::usleep(500'000);
+                 write_to_a_forbidden_page();
+               }));
   commands.add("hang", writing_before(loop_forever));
   commands.add("slow", writing_before([] { ::usleep(400'000); }));
   commands.add("crash_twice_by_timer", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
@@ -53,7 +57,11 @@ int main(int count, char** words) {
     txn.schedule(txn.time(), "crash", {Bytes(args[0])});
     return txn.schedule(txn.time() + std::chrono::milliseconds(1), "put", {"t", "after the timer", "yes"});
   });
-  // This one makes the members differ instead.
+  // These two make the members differ instead.
+  commands.add("read_zone", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    const Bytes zone = std::getenv("WEST") != nullptr ? "west" : "east";
+    return txn.table("t").put(args[0], zone).map([&] { return zone; });
+  });
   commands.add("read_clock", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
     const Bytes now = std::to_string(std::chrono::system_clock::now().time_since_epoch().count());
     return txn.table("t").put(args[0], now).map([&] { return now; });

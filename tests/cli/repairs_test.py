@@ -340,6 +340,7 @@ class Repairs(ProgramCase):
         """Damages the open database of a member."""
         for key in 'abc':
             member.run('put', 'damaged', f'{key}-ordered', 'value')
+        member.run('checkpoint')
         with open(member.directory / 'state/data.mdb', 'r+b') as file:
             for found in re.finditer(b'b-ordered', file.read()):
                 os.pwrite(file.fileno(), b'z', found.start())

@@ -11,6 +11,10 @@ from program_case import Member, Program, wait_until
 
 
 class Skip(FatalCase):
+    def setUp(self):
+        super().setUp()
+        self.program = Program(self.program.path, {'CRASH_LATE': '1'})
+
     def crash_once(self, members, command):
         """Kills all members after the first crash, because they give up the entry by themselves after a second.
 
@@ -121,29 +125,30 @@ class Skip(FatalCase):
 
     def test_a_member_that_has_applied_the_entry_is_noticed(self):
         repaired = Program(self.program.path, {'REPAIRED': '1'})
-        survivor, *others = members = self.cluster(first_program=repaired)
-        self.call_beside(survivor, 'crash', 'fatal')
-        for member in others:
-            wait_until('it crashes', lambda: member.process.poll() is not None)
-        wait_until('it has applied the entry', lambda: self.program.attempt(
-            'get', '-c', survivor.address, '--local', 't', 'fatal').returncode == 0)
-        survivor.kill()
-        entry = self.doctor(others[0])['unfinished']['entry']
-        directories = [member.directory for member in others]
-        self.assertIn(f'{survivor.directory} has already applied',
-                      self.refusal('skip', '--yes', entry, *directories, survivor.directory))
+        *survivors, victim = members = self.cluster(first_program=repaired)
+        survivors[1].close()
+        survivors[1].start(repaired)
+        self.wait_for_all(members)
+        survivors[0].run('transfer', survivors[0].address)
+        survivors[0].run('call', 'crash', 'fatal')
+        wait_until('it crashes', lambda: victim.process.poll() is not None)
+        victim.start(self.program)  # the first crash may have come before the entry was durable
+        wait_until('it crashes again', lambda: victim.process.poll() is not None)
+        for survivor in survivors:
+            survivor.kill()
+        entry = self.doctor(victim)['unfinished']['entry']
+        self.assertIn(f'{survivors[0].directory} has already applied',
+                      self.refusal('skip', '--yes', entry, victim.directory, survivors[0].directory))
         self.assertIn('has already applied', self.refusal(
-            'serve', survivor.directory, '--listen', survivor.address, '--set', f'skip_entries={entry}'))
+            'serve', survivors[0].directory, '--listen', survivors[0].address, '--set', f'skip_entries={entry}'))
         self.assertEqual(list(self.files.glob('*/skipped')), [])
 
-        self.program.run('skip', '--yes', entry, *directories)
-        survivor.start(repaired)
-        self.start(others)
-        wait_until('it is repaired', lambda: 'was replaced by a copy' in output_of_this_run(survivor))
-        self.assertIn('has differed from that of a majority', output_of_this_run(survivor))
-        self.assertTrue((survivor.directory / 'quarantine').exists())
-        survivor.wait()
-        self.check_whole(members, 'fatal')
+        self.program.run('skip', '--yes', entry, victim.directory)
+        for survivor in survivors:
+            survivor.start(repaired)
+        self.start([victim])
+        self.assertEqual(victim.http('GET', '/tables/t/fatal')[0], 200)
+        self.check_whole(members)
 
     def test_doctor_counts_the_crashes(self):
         member = self.member('alone')

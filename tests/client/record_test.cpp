@@ -19,11 +19,13 @@ TEST_CASE("a status arrives as it was sent") {
   status.refusing = Error(Errc::disk_full, "full", detail::Cause::file_limit);
   status.old_versions = {{"transfer", 2, false}};
   status.typed_commands = {"transfer"};
+  status.differing_commands = {{.command = "transfer", .outvoted = 2, .failed = 3}};
   const auto received = decode_record<Status>(encode_record(status));
   REQUIRE(received);
   CHECK(to_json(*received) == to_json(status));
   CHECK(received->members == status.members);
   CHECK(received->typed_commands == status.typed_commands);
+  CHECK(to_json(received->differing_commands) == R"([{"command":"transfer","outvoted":2,"failed":3}])");
   CHECK(received->refusing->message() == "full");
   CHECK(detail::cause_of(*received->refusing).has(detail::Cause::file_limit));
 }

@@ -74,6 +74,7 @@ Result<void> CrashMember::start() {
   entries_ = restored.entries;
   hard_state_ = restored.hard_state;
   commit_index_ = restored.commit_index.value;
+  passed_on_ = applied();
   fault_.reset();
   log_full_.reset();
   state_full_.reset();
@@ -86,9 +87,12 @@ Result<void> CrashMember::start() {
                                 .failed = [this](const flotilla::Error& error) { fault_ = error; }});
   applier_ = std::make_unique<member::Applier>(
       queue_, queue_, started().store(), *calls_, limits_,
-      member::Applier::Events{.applied = [](const member::Applier::Report&) {},
-                              .full = [this](const auto& why) { state_full_ = why; },
-                              .failed = [this](const flotilla::Error& error) { fault_ = error; }});
+      member::Applier::Events{
+          .applied = [](const member::Applier::Report&) {},
+          .full = [this](const auto& why) { state_full_ = why; },
+          .failed = [this](const flotilla::Error& error) { fault_ = error; },
+          .note = [this](Term term,
+                         const flotilla::DigestAt& mark) { return started().log().note_applied(term, mark); }});
   compaction_ = std::make_unique<member::Compaction>(
       member::Compaction::Parts{.loop = queue_,
                                 .apply = queue_,
@@ -155,6 +159,10 @@ Result<void> CrashMember::append(std::optional<raft::HardState> hard_state, std:
     FLOTILLA_ASSERT(from > base_ && from <= last() + 1 && from > commit_index_);
     entries_.resize(from - base_ - 1);
     entries_.insert(entries_.end(), entries.begin(), entries.end());
+    if (from <= passed_on_) applier_->rewind({.truncated = Index{from}});
+    passed_on_ = std::min(passed_on_, from - 1);
+    // A voter among others runs entries ahead, and a sole one does not.
+    if (from % 3 != 0) pass_on(last());
     if (options_.state_first && from == truth_.last() + 1) {
       if (auto done = commit(last()); !done) return done;
       if (auto done = started().store().disk().checkpoint(); !done) return done;
@@ -183,10 +191,17 @@ Result<void> CrashMember::commit(std::uint64_t index) {
     truth_.add(read->front());
   }
   Recorder::mark(MarkKind::committed, commit_index_);
-  std::vector<raft::Entry> entries;
-  for (std::uint64_t i = applied() + 1; i <= commit_index_; ++i) entries.push_back(entry(i));
-  if (!entries.empty()) applier_->submit(std::move(entries));
+  applier_->confirm(Index{commit_index_});
+  pass_on(commit_index_);
+  // A pending batch that is confirmed only in part is split after a few ticks.
+  for (int ticks = 0; ticks < 3 && outcome() && applied() < commit_index_; ++ticks) applier_->tick();
   return outcome();
+}
+
+void CrashMember::pass_on(std::uint64_t index) {
+  std::vector<raft::Entry> entries;
+  while (passed_on_ < index) entries.push_back(entry(++passed_on_));
+  if (!entries.empty()) applier_->submit(entries);
 }
 
 // ---- snapshots
@@ -238,12 +253,13 @@ Result<void> CrashMember::install() {
   const state::Applied& applied = copy->applied();
   Recorder::mark(MarkKind::installing, index, applied.term.value);
   std::optional<Result<member::Applier::Report>> installed;
-  applier_->install(started().directory(), applied, applied.index,
+  applier_->install(started().directory(), applied,
                     [&](Result<member::Applier::Report> progress) { installed = std::move(progress); });
   if (auto done = outcome(); !done) return done;
   if (!*installed) return fail(installed->error());
   Recorder::mark(MarkKind::installed, index);
-  commit_index_ = index;
+  commit_index_ = passed_on_ = index;
+  applier_->rewind({});
   if (index <= last() && term_at(index) == applied.term.value) return {};  // the log continues after it
   // Like the core: adopts a higher term first, then resets the log.
   std::optional<raft::HardState> hard_state;

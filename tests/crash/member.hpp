@@ -100,6 +100,7 @@ class CrashMember {
 
  private:
   flotilla::Result<void> outcome();
+  void pass_on(std::uint64_t index);
   flotilla::Result<void> receive(const flotilla::state::SnapshotCopy& copy);
   flotilla::Result<flotilla::state::SnapshotCopy> copy_of_truth() const;
 
@@ -124,6 +125,7 @@ class CrashMember {
   std::vector<flotilla::raft::Entry> entries_;
   flotilla::raft::HardState hard_state_;
   std::uint64_t commit_index_ = 0;
+  std::uint64_t passed_on_ = 0;  // the last entry that the applier has
   std::uint64_t sequence_ = 0;
   std::uint64_t durable_ = 0;
   std::uint64_t copies_ = 0;

@@ -251,7 +251,7 @@ TEST_CASE("records that contradict the digests in the Raft log are dropped, and 
                          .value();
   const auto log = log::Log::open(files, {.directory = datadir::log_path(other)}).value();
   REQUIRE(files.make_directory(datadir::redo_path(other)));
-  store->keep_redo_log(std::make_shared<state::RedoLog>(files, datadir::redo_path(other), 0, LogSink()));
+  store->keep_redo_log(std::make_shared<state::RedoLog>(files, datadir::redo_path(other)));
   REQUIRE(store->apply(log->read(store->applied_index().next(), SIZE_MAX).value()));
   take_segments(other, killed);
 

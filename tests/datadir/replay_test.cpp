@@ -156,20 +156,3 @@ TEST_CASE("after an idle second, even a power loss does not erase what a command
 }
 
 TEST_SUITE_END();
-
-TEST_CASE("a follower that is closed first applies the committed entries that it has held back") {
-  testing::Cluster cluster(program("old"), {.options = {.apply_interval = 1h, .confirm_answers = false}});
-  REQUIRE(cluster.run_until([&] { return cluster.leader().has_value(); }));
-  const std::size_t leader = *cluster.leader();
-  cluster.run_for(1s);
-  REQUIRE(cluster.command(leader, "set", {}));
-  cluster.run_for(500ms);
-  const std::size_t follower = (leader + 1) % 3;
-  const Index committed = cluster.status(follower).commit_index;
-  REQUIRE(cluster.status(follower).applied_index < committed);
-  for (std::size_t i = 0; i < 3; ++i) cluster.close((follower + i) % 3);
-  cluster.set_program(follower, program("new"));
-  REQUIRE(cluster.start(follower));
-  const ReadTxn txn = cluster.read(follower).value();
-  CHECK(txn.table("t").get("k") == "old");
-}

@@ -35,7 +35,7 @@ OPTION_GROUPS = {
     "Security": "secret_file certificate_file key_file authority_file plain_text",
     "Leadership and failover": "election_timeout heartbeat_interval priority replace_dead_voter_after",
     "Calls and reads": """command_timeout request_memory entry_bytes_max pending_calls_max readers_max query_threads
-        confirm_answers apply_interval batch_entries_max batch_bytes_max""",
+        apply_interval batch_entries_max batch_bytes_max""",
     "Connections": """connections_max connections_per_address_max unclassified_max classify_timeout service_threads
         answer_probes_while_opening hold_early_connections shutdown_grace""",
     "Memory": """pending_bytes_max client_memory_bytes_max log_cache_bytes feed_bytes_max write_buffer_bytes
@@ -97,6 +97,7 @@ def metrics() -> str:
     remarks = {"gauge": "", "counter": "", "consumers": " It has the label `consumer`.",
                "begin_summary": " It is a summary with the label `stage`.",
                "call_times": " It is a summary with the labels `kind` and `name`.",
+               "differences": " It has the label `command`.",
                "problems": " It has the labels `kind` and `member`.",
                "call_failures": " It has the labels `kind` and `name`."}
     found = re.findall(rf'\.({"|".join(remarks)})\((?:status,\s*)?"(flotilla_\w+)",((?:\s*{STRING})+)', source)
@@ -104,7 +105,7 @@ def metrics() -> str:
     if not rows or (missed := set(re.findall(r'"(flotilla_\w+)"', source)) - set(rows)):
         sys.exit(f"Cannot read these metrics: {', '.join(sorted(missed)) if rows else 'all'}")
     for kind, name, *_ in found:
-        if (kind in ("counter", "call_failures")) != name.endswith("_total"):
+        if (kind in ("counter", "call_failures", "differences")) != name.endswith("_total"):
             sys.exit(f"The names of counters, and no others, must end in _total: {name}")
     return table(["Metric", "Meaning"], [(f"`{name}`", text) for name, text in sorted(rows.items())])
 

@@ -180,7 +180,7 @@ TEST_CASE("members that are converted at different entries agree on their data a
     Cluster cluster;
     DB& behind = cluster.start("behind");
     const Index converted_at = behind.status().applied_index;
-    CHECK(cluster.start(second).status().applied_index > converted_at);
+    CHECK(cluster.start(second).status().commit_index > converted_at);
     CHECK((contents_of(behind) == text_of(recorded("behind_and_" + second + ".txt"))));
     cluster.check_digests(behind);
     cluster.check_digests(cluster.start(second == "leader" ? "installed" : "leader"));

@@ -191,7 +191,7 @@ TEST_CASE("a member notices that files of its archive have gone, and makes a new
   CHECK(chains_of(member).back().backups.back().last == journal_of(member).first_index);
 }
 
-TEST_CASE("no consumer gets what a member has applied wrongly, and its files are marked") {
+TEST_CASE("neither a journal nor a consumer gets what only one member has computed") {
   Members members([](MemberOptions& options) {
     with_journal(options);
     options.journal_interval = 1ms;
@@ -201,13 +201,14 @@ TEST_CASE("no consumer gets what a member has applied wrongly, and its files are
   member.misapply();
   members.write(member, 300ms);
   const Index wrong = member.misapplied();
-  REQUIRE(journal_of(member).last_index > wrong);
+  REQUIRE(wrong);
+  CHECK(journal_of(member).last_index < wrong);
   CHECK(consumed_digest(member, wrong) == 0);
   members.write(*members.leader(), 10s);
   REQUIRE_FALSE(member.status().fenced);
   CHECK(consumed_digest(member, wrong) == consumed_digest(*members.leader(), wrong));
   CHECK(consumed_digest(*members.leader(), wrong) != 0);
-  CHECK(chains_of(member).front().wrong_after == Index{wrong.value - 1});
+  CHECK(chains_of(member).size() == 1);
 }
 
 }  // namespace

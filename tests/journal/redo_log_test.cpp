@@ -29,10 +29,7 @@ struct RedoWork {
     work.store->keep_redo_log(open());
     work.store->machine().record_effects(effects);
   }
-  std::shared_ptr<state::RedoLog> open(std::uint64_t reserve_bytes = 0) {
-    return std::make_shared<state::RedoLog>(disk, "/redo", reserve_bytes,
-                                            [this](LogLevel, std::string_view) { ++warnings; });
-  }
+  std::shared_ptr<state::RedoLog> open() { return std::make_shared<state::RedoLog>(disk, "/redo"); }
   /// The last entry up to which a start at this checkpoint finds records.
   Index recorded_after(Index checkpoint) {
     const auto log = open();
@@ -47,7 +44,6 @@ struct RedoWork {
   TempDir directory;
   files::MemoryFileSystem disk;
   CollectedEffects effects;
-  int warnings = 0;
   RandomWork work;
 };
 
@@ -108,7 +104,7 @@ TEST_CASE("a changed or missing byte ends the records before its batch") {
   }
 }
 
-TEST_CASE("a trim keeps every record after its checkpoint, and little else") {
+TEST_CASE("a trim keeps every record after its checkpoint, a bounded tail, and little else") {
   RedoWork redo;
   const auto log = redo.open();
   const std::string large(3U << 20, 'x');
@@ -117,9 +113,15 @@ TEST_CASE("a trim keeps every record after its checkpoint, and little else") {
   effects.add(state::EffectOp::Kind::put, "k", large);
   effects.end_entry({});
   std::string result;
-  state::append_call_result(result, 0, nullptr, {});
-  for (std::uint64_t index = 1; index <= 7; ++index) log->append(Index{index}, Index{index}, effects.records(), result);
-  for (std::uint64_t checkpoint = 0; checkpoint <= 7; ++checkpoint) {
+  state::CallRecord().append_to(result);
+  for (std::uint64_t index = 1; index <= 7; ++index)
+    REQUIRE(log->append(Index{index}, Index{index}, effects.records().value(), result));
+  log->keep_tail(13U << 20);
+  log->trim(Index{6});
+  CHECK(redo.recorded_after(Index{2}) == Index{7});
+  CHECK(redo.recorded_after(Index{1}) == Index{1});
+  log->keep_tail(0);
+  for (std::uint64_t checkpoint = 2; checkpoint <= 7; ++checkpoint) {
     log->trim(Index{checkpoint});
     CHECK(redo.recorded_after(Index{checkpoint}) == Index{7});
     CHECK(redo.disk.list("/redo").value().size() == (checkpoint == 7 ? 0 : 4 - checkpoint / 2));
@@ -133,29 +135,20 @@ TEST_CASE("a later run's segment replaces the end of an earlier one") {
   later.uses_sessions = true;
   later.apply(4);
   later.store->keep_redo_log(redo.open());
+  later.store->machine().forget_from(Index{5});
   later.misapplies = true;
   later.apply(1);
   CHECK(redo.open()->read(Index{4}).records.size() == 4);
   CHECK(redo.recorded_after({}) == Index{5});
 }
 
-TEST_CASE("a redo log that cannot be written stops no command, and serves again after the next checkpoint") {
+TEST_CASE("a batch whose records cannot be written takes no effect") {
   RedoWork redo;
+  RandomWork later(redo.directory / "later");
   redo.work.apply(3);
-  const auto count = [&](LogLevel, std::string_view) { ++redo.warnings; };
-  SUBCASE("the disk has only its reserve left") {
-    redo.work.store->keep_redo_log(redo.open(UINT64_MAX));
-  }
-  SUBCASE("its folder is gone") {
-    redo.work.store->keep_redo_log(std::make_shared<state::RedoLog>(redo.disk, "/gone", 0, count));
-  }
-  redo.work.apply(2);
-  redo.work.apply(2);
-  CHECK(redo.warnings == 1);
-  redo.work.store->keep_redo_log(redo.open());
-  redo.work.apply(2);
-  CHECK(redo.recorded_after({}) == Index{3});
-  CHECK(redo.recorded_after(Index{7}) == Index{9});
+  later.store->keep_redo_log(std::make_shared<state::RedoLog>(redo.disk, "/missing/folder"));
+  CHECK_FALSE(later.store->apply(redo.work.log));
+  CHECK(later.store->applied_index() == Index());
 }
 
 }  // namespace

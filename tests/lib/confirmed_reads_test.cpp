@@ -28,6 +28,7 @@ using namespace std::chrono_literals;
 
 constexpr model::Query<std::string()> stamp_of{"stamp_of"};
 constexpr auto declared_stamps = model::table<int, std::string>("declared_stamps");
+constexpr std::string_view earlier = "<earlier>";
 constexpr std::string_view agreed = "<agreed>";
 constexpr std::string_view outvoted = "<outvoted>";
 
@@ -60,29 +61,29 @@ class Cluster {
     add_member(agreed, true);
     add_member(agreed, true);
     REQUIRE(tested().db().migrate());
-    for (const auto& member : members_) REQUIRE(member->db().command("put", {"stamps", "k", "old"}).get());
+    for (const auto& member : members_) REQUIRE(member->db().command("prepare", {}).get());
     REQUIRE(redis::serve(tested().db(), redis_commands_, {.password = "root"}));
   }
   HttpServer& tested() { return *members_.front(); }
 
-  Gate in_pause;
   Gate in_stamp;
+  std::atomic<std::uint64_t> stamped_index = 0;  ///< set once the tested member has run `stamp`
 
  private:
   void add_member(std::string_view stamp, bool is_late) {
     Commands commands = standard_commands();
     commands.add(redis_commands_.for_database()).add(declared_stamps);
     commands.add(stamp_of, [](model::Reader txn) { return stamp_in(txn); });
-    const auto writing = [is_late](Gate& gate, std::string_view value) {
-      return [&gate, value, is_late](WriteTxn& txn, const Args&) -> Result<Bytes> {
-        if (is_late) gate.pass();
-        txn.table("stamps").put("k", value);
-        declared_stamps(txn).put(1, std::string(value));
-        return Bytes();
-      };
+    const auto write = [](WriteTxn& txn, std::string_view value) {
+      txn.table("stamps").put("k", value);
+      declared_stamps(txn).put(1, std::string(value));
+      return Bytes();
     };
-    commands.add("pause", writing(in_pause, "paused"));
-    commands.add("stamp", writing(in_stamp, stamp));
+    commands.add("prepare", [write](WriteTxn& txn, const Args&) -> Result<Bytes> { return write(txn, earlier); });
+    commands.add("stamp", [this, write, stamp, is_late](WriteTxn& txn, const Args&) -> Result<Bytes> {
+      is_late ? in_stamp.pass() : stamped_index.store(txn.index().value);
+      return write(txn, stamp);
+    });
     const HttpSetup setup{
         .change = [](Options& options) { options.command_timeout = 30s; },
         .serve = [this](DB& db, HttpOptions http) { return serve_http(db, std::move(http), routes_); }};
@@ -249,8 +250,7 @@ void check_nothing_shows(const Followers& followers, std::string_view stamp) {
   for (const auto& one : followers.heard) CHECK_MESSAGE(!has(one.second.text(), stamp), one.first);
 }
 
-/// The barriers of all reads wait for the entry `pause`. They end when the tested member has also applied `stamp`, so the
-/// reads see that before the others have voted for it.
+/// The tested member has run `stamp`, and that entry is committed, but the votes of the other members are late.
 void read_beside_late_votes(std::string_view own_stamp) {
   Cluster cluster(own_stamp);
   DB& db = cluster.tested().db();
@@ -258,8 +258,10 @@ void read_beside_late_votes(std::string_view own_stamp) {
   Client client = Client::open({.addresses = {cluster.tested().address()}, .only_these = true, .timeout = 30s}).value();
   REQUIRE(client.tables());
 
-  const auto pause = db.command("pause", {});
-  REQUIRE(eventually([&] { return cluster.in_pause.arrived == 2 && stamp_in(db.read().value()) == "paused"; }));
+  const Followers early(cluster.tested(), client);
+  const auto stamp = db.command("stamp", {});
+  REQUIRE(eventually([&] { return cluster.in_stamp.arrived == 2 && cluster.stamped_index != 0; }));
+  REQUIRE(eventually([&] { return db.status().commit_index.value >= cluster.stamped_index; }));
   const std::uint64_t barriers = db.metrics().linearizable_reads;
   std::map<std::string, std::future<std::string>> answers;
   // One after the other, because Redis reads that arrive together share a barrier.
@@ -267,33 +269,26 @@ void read_beside_late_votes(std::string_view own_stamp) {
     answers[name] = std::async(std::launch::async, read);
     REQUIRE(eventually([&] { return db.metrics().linearizable_reads >= barriers + answers.size(); }));
   }
-  const Followers early(cluster.tested(), client);
-  std::this_thread::sleep_for(100ms);  // they should wait for a view of `pause`, but a later one must be right too
-
-  const auto stamp = db.command("stamp", {});
-  REQUIRE(eventually([&] { return stamp_in(db.read().value()) == own_stamp; }));
-  cluster.in_pause.is_open = true;
-  REQUIRE(pause.wait_for(20s) == std::future_status::ready);
   const Followers late(cluster.tested(), client);
+  for (const auto& one : late.heard)
+    CHECK_MESSAGE(eventually([&] { return has(one.second.text(), earlier); }), one.first);
   std::this_thread::sleep_for(500ms);  // the time for a wrong answer
   for (const auto& one : answers) CHECK_MESSAGE(one.second.wait_for(0s) == std::future_status::timeout, one.first);
   check_nothing_shows(early, own_stamp);
   check_nothing_shows(late, own_stamp);
-  CHECK(client.get("stamps", "k", Consistency::local).value() == own_stamp);
-  CHECK(has(cluster.tested().ask("GET", "/tables/stamps/k?consistency=local", {}, authorized), own_stamp));
+  CHECK(stamp_in(db.read().value()) == earlier);
+  CHECK(client.get("stamps", "k", Consistency::local).value() == earlier);
+  CHECK(has(cluster.tested().ask("GET", "/tables/stamps/k?consistency=local", {}, authorized), earlier));
 
   cluster.in_stamp.is_open = true;
   for (auto& one : answers) {
     const std::string answer = one.second.get();
     INFO(one.first, ": ", answer.substr(0, 400));
-    const bool is_right =
-        own_stamp == agreed && !one.first.starts_with("other") ? has(answer, agreed) : !has(answer, outvoted);
-    CHECK(is_right);
+    CHECK(!has(answer, outvoted));
+    if (!one.first.starts_with("other")) CHECK(has(answer, agreed));
   }
   for (const Followers* const followers : {&early, &late}) {
     for (const auto& one : followers->heard) {
-      // A watch ends if its content is not confirmed, and this client does not connect again.
-      if (one.first == "http watch" && own_stamp != agreed) continue;
       CHECK_MESSAGE(eventually([&] { return has(one.second.text(), agreed); }, 20s), one.first);
     }
     check_nothing_shows(*followers, outvoted);
@@ -304,7 +299,7 @@ void read_beside_late_votes(std::string_view own_stamp) {
 
 TEST_SUITE_BEGIN("lib.confirmed_reads");
 
-TEST_CASE("reads and subscriptions wait until a majority has the writes that they have seen") {
+TEST_CASE("reads and subscriptions show a write only once a majority has confirmed it") {
   read_beside_late_votes(agreed);
 }
 

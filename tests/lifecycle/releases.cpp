@@ -105,7 +105,7 @@ Result<void> install(World& world, std::size_t member, const Program& program, b
   Result<void> started;
   if (std::ranges::none_of(changes, [&](const Change& change) { return may_miss_build(world, member, change); })) {
     started = restart(how);
-  } else if (const std::string why = world.outvoting_of(member, [&] { started = restart(how); }); !why.empty()) {
+  } else if (const std::string why = world.outvoting_in([&] { started = restart(how); }); !why.empty()) {
     // The caller checks that the refusal names the edit, and follows its advice.
     if (started) throw Violation("a member serves with a program whose keys were outvoted", why);
     world.count("wrong keys refused after a missed build");

@@ -51,10 +51,7 @@ testing::ClusterOptions World::draw_options(std::uint64_t seed) {
   options.on_event = [this](const MemberEvent& event) {
     if (event.kind != MemberEvent::Kind::diverged || !divergence_.empty()) return;
     if (is_changed_replay(event.text)) return;
-    // The outvoted member says it again at its next start.
-    if (!outvoting_.empty() && event.text.contains("when it last ran")) return;
-    const bool is_excused = !excused_words_.empty() && event.text.contains(excused_words_);
-    (is_excused ? outvoting_ : divergence_) = event.text;
+    (may_be_outvoted_ ? outvoting_ : divergence_) = event.text;
   };
   const auto log = [this](LogLevel level, std::string_view line) {
     if (record_.is_verbose) fmt::print("      {}\n", line);
@@ -164,10 +161,10 @@ void World::revive() {
   }
 }
 
-std::string World::outvoting_of(std::size_t member, const std::function<void()>& work) {
-  excused_words_ = fmt::format("the data of 10.0.0.{}:7000 has differed from that of a majority", member + 1);
+std::string World::outvoting_in(const std::function<void()>& work) {
+  may_be_outvoted_ = true;
   work();
-  excused_words_.clear();
+  may_be_outvoted_ = false;
   return std::exchange(outvoting_, {});
 }
 

@@ -79,8 +79,8 @@ class World {
   /// The warnings of all members since the last start().
   const std::vector<std::string>& warnings() const { return warnings_; }
 
-  /// Returns how the majority has outvoted this member during `work`, or an empty text. Only that is no violation.
-  std::string outvoting_of(std::size_t member, const std::function<void()>& work);
+  /// Returns how the majority has outvoted a member during `work`, or an empty text. Only that is no violation.
+  std::string outvoting_in(const std::function<void()>& work);
 
   /// Lets a member crash during the next call or migration.
   void plan_crash() { is_crash_planned_ = true; }
@@ -108,7 +108,7 @@ class World {
   std::array<std::uint64_t, member_count> starts_ = {};
   std::vector<std::string> warnings_;
   std::string divergence_;
-  std::string excused_words_;  ///< what an outvoting says while outvoting_of() runs; otherwise empty
+  bool may_be_outvoted_ = false;  ///< outvoting_in() runs
   std::string outvoting_;
   std::map<Index, std::uint64_t> digests_;
   Index newest_;

@@ -193,7 +193,7 @@ TEST_CASE("get(), subscriptions and live queries follow a migration") {
   program.add(sevens, [](model::Reader txn) { return members(txn).by(by_digit, 7).count(); });
   program.add(
       all, [](model::Reader txn) { return members(txn).size(); }, model::needs(members, model::was<int>("users")));
-  DB db = DB::open({.data_dir = directory / "db"}, program).value();
+  DB db = DB::open({.data_dir = directory / "db", .auto_migrate = false}, program).value();
   std::map<long, long> copy;
   std::atomic<std::size_t> copied = 0;
   const auto subscription = model::subscribe(db, members, [&](const model::Changes<long, User>& changes) {

@@ -61,10 +61,11 @@ TEST_CASE_FIXTURE(BeforeLastStep, "no member reports a step as done before the l
 }
 
 TEST_CASE_FIXTURE(BeforeLastStep, "a new leader that has not applied a finished step chooses no older version") {
-  for (const std::size_t follower : {1, 2}) all[follower]->pause_apply(scheduler.now() + 8s);
+  all[1]->pause_apply(scheduler.now() + 8s);
   begin_step(*all[0], all[0]->status().steps.at(0));
   REQUIRE(all[0]->status().steps.empty());
-  all[0]->kill();
+  all[0]->member().change(services::Change::transfer(all[1]->status().node_id), [](const Result<void>&) {}, {});
+  REQUIRE(scheduler.run_until([&] { return all[1]->member().is_leader(); }, 2s));
   CHECK(version_at(*all[1]) == 2);
 }
 

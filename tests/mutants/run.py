@@ -124,6 +124,7 @@ def checks(seeds):
         Check("feed", "tests/member/test_feed"),
         Check("formation", "tests/member/test_formation"),
         Check("networks", "tests/member/test_networks"),
+        Check("agreement_rules", "tests/agreement/test_agreement_rules"),
         Check("agreement", "tests/member/test_agreement"),
         Check("member", "tests/member/test_member", times=2),
         Check("members", "tests/member/test_members", times=2),
@@ -160,6 +161,7 @@ def checks(seeds):
         Check("core_sim", "tests/sim/core/core_sim", [("--seeds", str(50 * seeds))]),
         Check("member_sim", "tests/sim/member/member_sim", [(*some, "--steps", "no") for some in member_seeds]),
         Check("steps_sim", "tests/sim/member/member_sim", [(*some, "--steps", "yes") for some in member_seeds]),
+        Check("answers_sim", "tests/sim/answers/answers_sim", member_seeds),
         Check("crash", "tests/crash/crash", [("--images", "3000", "--until-wrong")]),
     ]
 
@@ -369,7 +371,7 @@ def reason(check, code, output):
         run = re.search(r"^seeds (\d+)", output, re.M)
         if said and run:
             return f"after {run[1]} seeds: {said[2]}"
-    if check.name in ("member_sim", "steps_sim"):
+    if check.name in ("member_sim", "steps_sim", "answers_sim"):
         said = sorted((int(seed), what) for seed, what in re.findall(r"seed (\d+) FAILED: (.*)", output))
         if said:
             return f"after {said[0][0]} seeds: {said[0][1]}"
@@ -413,7 +415,7 @@ def main():
     parser.add_argument("names", nargs="*", metavar="NAME", help="only these")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="so many mutants at a time")
     parser.add_argument("--only", help="only these checks, by name")
-    parser.add_argument("--seeds", type=int, default=40, help="of member_sim; core_sim runs 50 times as many")
+    parser.add_argument("--seeds", type=int, default=40, help="of member_sim and answers_sim; core_sim runs 50 times as many")
     parser.add_argument("--list", action="store_true", help="names, and what each guards against")
     arguments = parser.parse_args()
     mutants = read_lists()

@@ -87,6 +87,7 @@ void eventually(F&& condition, std::chrono::seconds limit = std::chrono::seconds
 
 inline std::string get(DB& db, std::string_view key) {
   auto txn = db.read();
+  if (!txn && txn.error() == Errc::no_leader) return "(no data yet)";
   REQUIRE(txn);
   return std::string(txn->table("t").get(key).value_or("(none)"));
 }

@@ -58,6 +58,17 @@ struct Members {
     const auto at = std::find_if(all.begin(), all.end(), [leads](const auto& member) { return member.get() != leads; });
     return leads == nullptr ? nullptr : at->get();
   }
+  /// Adds a member that has all data, but no vote.
+  SimMember& add_learner() {
+    adjust = [before = adjust](MemberOptions& options) {
+      if (before) before(options);
+      options.join_as_learner = true;
+    };
+    SimMember& learner = add({"10.0.0.1:7000"});
+    REQUIRE(scheduler.run_until([&] { return learner.member().read().has_value(); }, std::chrono::seconds(120)));
+    scheduler.run_for(std::chrono::seconds(15));
+    return learner;
+  }
   /// Separates one member from all others.
   void cut_off(const SimMember& one) {
     for (const auto& member : all) {

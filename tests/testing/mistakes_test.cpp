@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <stdexcept>
 #include <string>
 
@@ -66,6 +67,8 @@ TEST_CASE("a call that crashes the members fails, and the supervisor brings them
     CHECK(cluster.command(0, "add", {"bad"}).error() == Errc::outcome_unknown);
     CHECK(!cluster.is_running(0));
     REQUIRE(cluster.settle().has_value());
+    // A leader runs an entry at once, so its first crash may have taken the entry with it.
+    if (cluster.command(0, "add", {"bad"}).error() == Errc::outcome_unknown) REQUIRE(cluster.settle().has_value());
     CHECK(cluster.command(0, "add", {"bad"}).error() == Errc::command_failed);
     CHECK(cluster.command(0, "add", {"good"}).value() == "2");
 
@@ -103,15 +106,36 @@ TEST_CASE("answers survive edited builds and clocks") {
   CHECK(decisions > 0);
 }
 
-TEST_CASE("settle finds an answer that a majority has taken back") {
-  Options options;
-  options.confirm_answers = false;
-  Cluster cluster(adding(1), {.options = options, .allow_differences = true});
-  cluster.close(0);
-  cluster.set_program(0, adding(2));
-  REQUIRE(cluster.start(0).has_value());
+TEST_CASE("a caller on an edited member gets the result of the majority") {
+  Cluster cluster(adding(1), {.allow_differences = true});
+  const auto returning = [](const char* text) {
+    return Commands().add("add", [text](WriteTxn&, const Args&) -> Result<Bytes> { return text; });
+  };
+  for (std::size_t i = 0; i < cluster.size(); ++i) {
+    cluster.close(i);
+    cluster.set_program(i, i == 0 ? adding(2) : returning("nothing"));
+    REQUIRE(cluster.start(i).has_value());
+    REQUIRE(cluster.settle().has_value());
+  }
+  CHECK(cluster.command(0, "add", {}).value() == "nothing");
+  CHECK(cluster.settle().has_value());
+}
+
+TEST_CASE("faults make commands run that never count, which is no difference") {
+  std::set<std::string> ran;
+  const Commands noting = Commands().add("note", [&ran](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    ran.emplace(args[0]);
+    txn.table("t").put(args[0], "");
+    return Bytes();
+  });
+  Cluster cluster(noting);
+  for (auto delay = 0ms; delay < 30s; delay += 100ms) {
+    cluster.after(delay, [&cluster, key = std::to_string(delay.count())] {
+      cluster.command(cluster.random() % cluster.size(), "note", {key}, {}, {.timeout = 500ms});
+    });
+  }
+  cluster.run_with_faults(31s);
   REQUIRE(cluster.settle().has_value());
-  CHECK(cluster.command(0, "add", {}).value() == "2");
-  cluster.run_for(5s);
-  CHECK(mentions(cluster.settle().error(), "an answer was taken back"));
+  const ReadTxn txn = cluster.read(0).value();
+  CHECK(txn.table("t").size() < ran.size());
 }

@@ -171,7 +171,7 @@ TEST_CASE("faults end no acknowledged command, and the same seed does the same")
 
 TEST_CASE("a cluster finds a command that does not do the same on all members") {
   Cluster cluster(counting());
-  cluster.command(0, "try", {}).value();
+  CHECK(cluster.command(0, "try", {}).error() == Errc::command_failed);
   const Result<void> settled = cluster.settle();
   REQUIRE(!settled.has_value());
   CHECK(settled.error() == Errc::diverged);

@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "commands/command_label.hpp"
 #include "model/support.hpp"
 #include "transactions/hotel.hpp"
@@ -99,7 +101,10 @@ class History {
     std::map<Index, Rows> states{{Index(), {}}};
     std::set<std::size_t> committed;
     Rows rows;
-    for (const auto& [index, number] : log_) {
+    const ReadTxn txn = cluster_.read(0).value();
+    for (const auto& [entry, actor] : txn.table("log").all()) {
+      const Index index{std::stoull(std::string(entry))};
+      const std::size_t number = std::stoul(std::string(actor));
       REQUIRE_MESSAGE(committed.insert(number).second, "a transaction has taken effect twice");
       for (const Read& read : actors_[number].reads) REQUIRE(read.seen == answer_of_map(rows, read));
       for (const auto& [key, row] : actors_[number].writes) row ? void(rows[key] = *row) : void(rows.erase(key));
@@ -113,7 +118,6 @@ class History {
       REQUIRE_FALSE(actor.answers.contains(!committed.contains(number)));
       conflicts += actor.answers.contains(false) ? 1 : 0;
     }
-    const ReadTxn txn = cluster_.read(0).value();
     Rows stored;
     for (const auto& [key, row] : bookings(txn).all()) stored[key] = row;
     REQUIRE(stored == rows);
@@ -129,21 +133,24 @@ class History {
     return options;
   }
 
-  /// Its commands note in `log_` at which entry an actor's writes took effect.
-  Commands noting_program() {
+  static void note_effect(WriteTxn& txn, std::string_view actor) {
+    txn.table("log").put(fmt::format("{:020}", txn.index().value), actor);
+  }
+  /// Its commands note at which entry an actor's writes took effect.
+  static Commands noting_program() {
     const Commands real = Commands().add(bookings).add(model::writable(bookings));
     Commands commands = real;
     for (const std::string_view name : {transaction_command, transaction_removal_command}) {
-      const auto noting = [this, run = *real.find(name)](WriteTxn& txn, const Args& args) {
+      const auto noting = [run = *real.find(name)](WriteTxn& txn, const Args& args) {
         Result<Bytes> result = run(txn, args);
-        if (result) log_[txn.index()] = std::stoul(std::string(args[0]));
+        if (result) note_effect(txn, args[0]);
         return result;
       };
       commands.insert(std::string(name), 1, {noting, real.removes(name), {}});
     }
-    return commands.add(write_rows, [this](WriteTxn& txn, std::size_t number, const Writes& writes) {
+    return commands.add(write_rows, [](WriteTxn& txn, std::size_t number, const Writes& writes) {
       for (const auto& [key, row] : writes) row ? bookings(txn).put(key, *row) : void(bookings(txn).remove(key));
-      log_[txn.index()] = number;
+      note_effect(txn, std::to_string(number));
     });
   }
 
@@ -195,7 +202,6 @@ class History {
   }
 
   std::deque<Actor> actors_;
-  std::map<Index, std::size_t> log_;
   const Commands commands_ = noting_program();
   testing::Cluster cluster_;
 };

@@ -125,7 +125,7 @@ Error invalid_basis();
 
 // These two serve clients that send an attempt in several requests.
 
-/// Runs `read` in the newest local state, on a thread for queries. `done` gets its result once that state is confirmed.
+/// Runs `read` in the newest local state, on a thread for queries, and gives its result to `done`.
 void start_attempt_read(DB& db, bool is_sql,
                         std::function<Result<Bytes>(const ReadTxn&, const Attempt::StopReason&)> read,
                         CompletionOf<Bytes> done);

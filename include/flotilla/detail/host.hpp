@@ -17,28 +17,10 @@ namespace flotilla::detail {
 /// Returns true once the caller of a job has gone. Thread: any. It must not block. An empty function means that the caller stays.
 using Abandoned = std::function<bool()>;
 
-/// What a read transaction has seen. It stays valid after the transaction has ended.
-struct SeenState {
-  Index index;
-  std::uint64_t digest = 0;
-
-  static SeenState of(const ReadTxn& txn) { return {txn.index(), txn.digest()}; }
-};
-
 /// A view of a DB that costs nothing to make. Thread: any.
 class Host {
  public:
   explicit Host(DB& db) noexcept : db_(db) {}
-
-  // ---- Linearizable reads. After a read barrier, a local transaction may see newer writes that no majority has confirmed
-  // yet. So a server reads, and then holds its answer until that state is confirmed.
-
-  /// Whether an answer from this state may be given now. This is cheap, and usually true unless commands are running.
-  bool is_confirmed(const SeenState& seen) const;
-  /// Calls `done` once it is, as DB::barrier() does. Errors: those of barrier(); diverged if the member's database was replaced
-  /// first, so that the read must be repeated.
-  void when_confirmed(const SeenState& seen, std::function<void(Result<void>)> done,
-                      const CallOptions& call = {}) const;
 
   // ---- Queries
 
@@ -47,10 +29,6 @@ class Host {
                                          const model::QueryOptions& options, const Abandoned& abandoned) const;
   void start_query(std::string_view name, std::vector<Bytes> args, const model::QueryOptions& options,
                    AnswerCompletion done, Abandoned abandoned) const;
-  /// Runs a query in the newest local state, and blocks this thread until that state is confirmed. After a barrier, that makes
-  /// the query linearizable.
-  Result<model::Answer<Bytes>> query_confirmed(std::string_view name, const std::vector<Bytes>& args,
-                                               const model::Caller& caller, const Abandoned& abandoned) const;
   /// Registers a query on this member only, so it may answer from the member's memory. Lists of queries leave it out. `name`
   /// begins with "__", so a token needs the permission `administer`. Destroying the result removes the query, and waits until
   /// `run` is not running.
@@ -63,9 +41,8 @@ class Host {
   /// Runs `work` on another thread. `work` must own what it uses, because its caller may end first.
   void run_long_read(std::function<void()> work, CompletionOf<void> done, Abandoned abandoned = {}) const;
   /// Makes a backup for a client. A backup takes as much disk space as the data, so the next one waits until the Backup is
-  /// destroyed. Unless `consistency` is local, `done` waits until the data is confirmed. The caller is responsible for the barrier.
-  void make_backup_to_send(CompletionOf<Backup> done, Abandoned abandoned,
-                           Consistency consistency = Consistency::local) const;
+  /// destroyed.
+  void make_backup_to_send(CompletionOf<Backup> done, Abandoned abandoned) const;
   /// Like run_long_read(), with a queue of its own for the handlers of an application's routes, which may block. A job that does
   /// not begin within Options::command_timeout ends with `timeout`. The jobs of visitors, which are clients without a token, get
   /// at most half of the threads and of the queue.

@@ -119,10 +119,7 @@ Result<model::Answer<>> Calls::run_query(std::string_view name, const std::vecto
   if (!wanted) return fail(wanted.error());
   visit_.has_queried = true;
   if (const Result<void> current = catch_up(visit_, *wanted); !current) return fail(current.error());
-  Result<model::Answer<>> answer =
-      wanted->consistency == Consistency::linearizable
-          ? detail::Host(visit_.db).query_confirmed(name, args, options.caller, visit_.abandoned)
-          : detail::Host(visit_.db).run_query(name, args, options, visit_.abandoned);
+  Result<model::Answer<>> answer = detail::Host(visit_.db).run_query(name, args, options, visit_.abandoned);
   if (has_all_rights_) {
     if (auto valid = visit_.token_check.check_here(visit_.db, visit_.caller); !valid) return fail(valid.error());
   }

@@ -26,11 +26,11 @@ void watch_presence(Stream& stream, const std::shared_ptr<Presence>& presence) {
   });
 }
 
-std::future<Result<Backup>> begin_backup(DB& db, Consistency consistency, const std::shared_ptr<Presence>& presence) {
+std::future<Result<Backup>> begin_backup(DB& db, const std::shared_ptr<Presence>& presence) {
   const auto promise = std::make_shared<std::promise<Result<Backup>>>();
   auto future = promise->get_future();
   detail::Host(db).make_backup_to_send([promise](Result<Backup> made) { promise->set_value(std::move(made)); },
-                                       [presence] { return presence->has_gone.load(); }, consistency);
+                                       [presence] { return presence->has_gone.load(); });
   return future;
 }
 
@@ -40,7 +40,7 @@ asio::awaitable<Result<Backup>> wait_for_backup(Exchange& exchange) {
   const std::shared_ptr<void> cancel_at_end(nullptr, [presence](void*) { presence->has_gone = true; });
   exchange.keep_alive = false;
   watch_presence(exchange.client.stream(), presence);
-  std::future<Result<Backup>> making = begin_backup(exchange.db, exchange.consistency(), presence);
+  std::future<Result<Backup>> making = begin_backup(exchange.db, presence);
   asio::steady_timer pause(exchange.client.get_executor());
   // Only a write shows whether a silent client still reads. These begin late enough that a small backup needs none.
   unsigned silent_rounds = 0;

@@ -46,6 +46,12 @@ class Exposition {
     for (const Status::Consumer& one : status.consumers)
       text_ += fmt::format("{}{{consumer={}}} {}\n", name, json(one.name), static_cast<std::uint64_t>(value_of(one)));
   }
+  void differences(const Status& status, std::string_view name, std::string_view help,
+                   std::uint64_t Status::DifferingCommand::*calls) {
+    if (!status.differing_commands.empty()) head(name, "counter", help);
+    for (const Status::DifferingCommand& one : status.differing_commands)
+      text_ += fmt::format("{}{{command=\"{}\"}} {}\n", name, label_of(one.command), one.*calls);
+  }
   /// Has one line for each kind and member, whose value counts the problems.
   void problems(std::string_view name, std::string_view help, const std::vector<Problem>& found) {
     std::map<std::string, unsigned> counts;
@@ -57,15 +63,18 @@ class Exposition {
 
  private:
   /// A label must be UTF-8, and has fewer escapes than JSON.
-  static std::string labels_of(const Metrics::Calls& calls) {
-    const bool is_text = is_utf8(calls.name);
+  static std::string label_of(std::string_view bytes) {
+    const bool is_text = is_utf8(bytes);
     std::string name;
-    for (const char byte : calls.name) {
+    for (const char byte : bytes) {
       const auto number = static_cast<unsigned char>(byte);
       if (byte == '"' || byte == '\\') name += '\\';
       name += number < ' ' || (number >= 0x80 && !is_text) ? fmt::format("\\\\x{:02x}", number) : std::string(1, byte);
     }
-    return fmt::format(R"(kind="{}",name="{}")", calls.kind, name);
+    return name;
+  }
+  static std::string labels_of(const Metrics::Calls& calls) {
+    return fmt::format(R"(kind="{}",name="{}")", calls.kind, label_of(calls.name));
   }
   void head(std::string_view name, std::string_view type, std::string_view help) {
     text_ += fmt::format("# HELP {0} {1}\n# TYPE {0} {2}\n", name, help, type);
@@ -124,16 +133,20 @@ std::string prometheus(const Status& status, const Metrics& metrics) {
   out.gauge("flotilla_refusing", "Whether this member refuses new commands.", status.refusing.has_value());
   out.gauge("flotilla_diverged", "Whether this member knows of damaged or differing data.",
             status.diverged.has_value());
-  out.gauge("flotilla_confirms_answers", "Whether answers wait until a majority has computed the same writes.",
-            status.confirms_answers);
   out.gauge("flotilla_confirmed_index", "Newest log entry for which a majority has computed the same writes.",
             status.confirmed_index.value);
   out.gauge("flotilla_unconfirmed", "Whether answers are held up because no majority confirms them.",
             status.unconfirmed.has_value());
-  out.gauge("flotilla_abstains", "Whether a command has crashed this member, or its data was overruled.",
+  out.gauge("flotilla_abstains", "Whether this member holds back an entry, or waits for the majority's writes.",
             status.abstains);
   out.gauge("flotilla_recent_decision", "Whether a command has lately crashed the members, or made them differ.",
             !status.decision.empty());
+  out.differences(status, "flotilla_outvoted_calls_total",
+                  "Calls for which this member has computed something else than the majority.",
+                  &Status::DifferingCommand::outvoted);
+  out.differences(status, "flotilla_disputed_calls_total",
+                  "Calls that this member has run, and that have failed because no majority agreed.",
+                  &Status::DifferingCommand::failed);
   out.gauge("flotilla_credentials_at_risk", "Whether a certificate expires soon, or a changed file cannot be used.",
             status.bad_credentials || !status.expiring_certificate.empty());
   out.gauge("flotilla_timers_overdue_seconds", "On the leader, for how long the oldest timer has been due.",

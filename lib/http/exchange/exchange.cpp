@@ -93,11 +93,6 @@ Result<ReadTxn> read_as(DB& db, const model::Caller& caller, const model::Permis
   return txn;
 }
 
-Consistency Exchange::consistency() const {
-  const Result<model::QueryOptions> wanted = consistency_of(target);
-  return wanted && wanted->consistency == Consistency::local ? Consistency::local : Consistency::linearizable;
-}
-
 Result<ReadTxn> Exchange::read() const {
   return read_as(db, caller, routing.permission);
 }
@@ -341,24 +336,9 @@ asio::awaitable<Result<ReadTxn>> open_read(Exchange& exchange, std::string_view 
   co_return exchange.read();
 }
 
-asio::awaitable<Result<void>> async_confirmed(DB& db, detail::SeenState seen) {
-  return detail::initiate<Result<void>>(
-      [&db, seen](auto done) {
-        detail::Host(db).when_confirmed(seen, [done](Result<void> result) { done(std::move(result)); });
-      },
-      use_awaitable);
-}
-
 asio::awaitable<void> read_and_send(Exchange& exchange, ReplyOf reply_of, std::string_view parameters) {
   Result<ReadTxn> txn = co_await open_read(exchange, parameters);
-  const bool must_confirm = txn && exchange.consistency() == Consistency::linearizable;
-  const detail::SeenState seen = must_confirm ? detail::SeenState::of(*txn) : detail::SeenState();
   Reply reply = read_reply(exchange, txn, reply_of);
-  if (must_confirm && !detail::Host(exchange.db).is_confirmed(seen)) {
-    exchange.unsent.set(reply.body().capacity());
-    const Result<void> confirmed = co_await async_confirmed(exchange.db, seen);
-    if (!confirmed) reply = make_reply(detail::Host(exchange.db).for_caller(exchange.caller, confirmed.error()));
-  }
   co_await exchange.send(std::move(reply));
 }
 

@@ -79,8 +79,6 @@ struct Exchange {
 
   /// Whether the client has only the rights of a named token.
   bool is_named() const { return !caller.name().empty(); }
-  /// Whether a read is linearizable, according to the parameter `consistency`.
-  Consistency consistency() const;
   /// Opens a local read transaction, in which the caller has the right that the route needs.
   Result<ReadTxn> read() const;
   /// Succeeds if the caller still has that right, as far as this member knows.
@@ -152,11 +150,9 @@ Result<ReadTxn> read_as(DB& db, const model::Caller& caller, const model::Permis
 /// Returns the caller, and how current the request wants its read to be: ?consistency=local, linearizable or at_least:INDEX.
 /// Fails if the request has other parameters than these.
 Result<model::QueryOptions> read_options(const Exchange& exchange, std::string_view parameters);
-/// Waits as read_options() says, and then returns Exchange::read(). A linearizable answer from it must wait for async_confirmed().
+/// Waits as read_options() says, and then returns Exchange::read().
 asio::awaitable<Result<ReadTxn>> open_read(Exchange& exchange, std::string_view parameters = "consistency");
-/// See detail::Host::when_confirmed().
-asio::awaitable<Result<void>> async_confirmed(DB& db, detail::SeenState seen);
-/// Makes a reply from open_read(), and sends it. While a linearizable one waits to be confirmed, it holds no transaction.
+/// Makes a reply from open_read(), and sends it.
 asio::awaitable<void> read_and_send(Exchange& exchange, ReplyOf reply_of, std::string_view parameters = "consistency");
 /// The options of a command: its caller, and the Idempotency-Key as its request id.
 CallOptions call_options(const Exchange& exchange);

@@ -98,11 +98,6 @@ asio::awaitable<void> list_rows(Exchange& exchange) {
   const auto held = exchange.listings.hold(std::move(opened));
   if (!held) co_return co_await exchange.send(held.error());
   const std::shared_ptr<const ReadTxn>& txn = *held;
-  const detail::SeenState seen = detail::SeenState::of(*txn);
-  if (exchange.consistency() == Consistency::linearizable && !detail::Host(exchange.db).is_confirmed(seen)) {
-    const Result<void> confirmed = co_await async_confirmed(exchange.db, seen);
-    if (!confirmed) co_return co_await exchange.send(confirmed.error());
-  }
   Result<WantedRows> wanted = wanted_rows(target, *txn, lines ? SIZE_MAX : 1000);
   if (!wanted) co_return co_await exchange.send(wanted.error());
   const char* const type = lines ? "application/x-ndjson" : "application/json";

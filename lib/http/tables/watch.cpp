@@ -249,10 +249,6 @@ asio::awaitable<void> watch(Exchange& exchange) {
   while (!news->lost()) {
     co_await news->wait(exchange.options.heartbeat);
     if (const auto content = news->take_content()) {
-      // The content is newer than the view of the subscription, so it may not be confirmed yet.
-      const detail::SeenState seen = detail::SeenState::of(*content);
-      const Result<void> confirmed = co_await async_confirmed(exchange.db, seen);
-      if (!confirmed) co_return co_await exchange.end_stream();  // the client connects again
       const std::string id = id_of({news->position().cluster_id, content->index(), content->digest()});
       co_await send_content(exchange, content, wanted.prefix, typed, id);
       if (content->error()) co_return exchange.client.close();

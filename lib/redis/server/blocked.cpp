@@ -21,13 +21,11 @@ Bytes error_reply(std::string_view text) {
   return out.take();
 }
 
-/// Calls `look` with a read transaction, which ends before the client waits. What it throws becomes the reply. Sets `seen`.
+/// Calls `look` with a read transaction, which ends before the client waits. What it throws becomes the reply.
 template <class Look>
-std::optional<Bytes> look_into(DB& db, unsigned database, std::optional<detail::SeenState>& seen, Look look) try {
-  seen.reset();
+std::optional<Bytes> look_into(DB& db, unsigned database, Look look) try {
   const ReadResult txn = db.read();
   if (!txn) return error_reply(text_of(txn.error()));
-  seen = detail::SeenState::of(*txn);
   Space space(*txn, database);
   std::optional<Bytes> reply = look(space, *txn);
   return txn->error() ? error_reply(text_of(*txn->error())) : reply;
@@ -35,13 +33,6 @@ std::optional<Bytes> look_into(DB& db, unsigned database, std::optional<detail::
   return error_reply(refusal.text);
 } catch (const std::exception& thrown) {
   return error_reply(std::string("ERR ") + thrown.what());
-}
-
-/// Returns the reply of look_into() once its state is confirmed, or else an error.
-asio::awaitable<Bytes> once_confirmed(DB& db, std::optional<detail::SeenState> seen, Bytes reply) {
-  if (!seen || detail::Host(db).is_confirmed(*seen)) co_return reply;
-  const Result<void> confirmed = co_await async_confirmed(db, *seen);
-  co_return confirmed ? std::move(reply) : error_reply(text_of(confirmed.error()));
 }
 
 /// Requires: the command will write nothing.
@@ -55,8 +46,8 @@ Bytes run_locally(const Command& command, const Words& words, Space& space, cons
 
 /// Sets `wait`. Returns the reply to the command, or nullopt if that needs a log entry.
 std::optional<Bytes> first_look(DB& db, unsigned database, const Command& command, const Words& words,
-                                std::optional<Wait>& wait, std::optional<detail::SeenState>& seen) {
-  return look_into(db, database, seen, [&](Space& space, const ReadTxn& txn) -> std::optional<Bytes> {
+                                std::optional<Wait>& wait) {
+  return look_into(db, database, [&](Space& space, const ReadTxn& txn) -> std::optional<Bytes> {
     Space stored(txn, database);
     stored.ignore_expiry();
     for (const std::string_view key : wait.emplace(command, words, stored).keys()) {
@@ -67,8 +58,7 @@ std::optional<Bytes> first_look(DB& db, unsigned database, const Command& comman
 }
 
 void look_after_first_attempt(DB& db, unsigned database, Wait& wait) {
-  std::optional<detail::SeenState> seen;
-  look_into(db, database, seen, [&](Space& space, const ReadTxn&) -> std::optional<Bytes> {
+  look_into(db, database, [&](Space& space, const ReadTxn&) -> std::optional<Bytes> {
     space.ignore_expiry();
     wait.forget_removed_streams(space);
     return std::nullopt;
@@ -77,9 +67,8 @@ void look_after_first_attempt(DB& db, unsigned database, Wait& wait) {
 
 /// Returns the reply to a client that was woken, or nullopt if `attempt` must run in a log entry.
 std::optional<Bytes> next_look(DB& db, unsigned database, const Command& command, const Wait& wait,
-                               const Wait::IsFirst& is_first, std::vector<std::string>& attempt,
-                               std::optional<detail::SeenState>& seen) {
-  return look_into(db, database, seen, [&](Space& space, const ReadTxn& txn) -> std::optional<Bytes> {
+                               const Wait::IsFirst& is_first, std::vector<std::string>& attempt) {
+  return look_into(db, database, [&](Space& space, const ReadTxn& txn) -> std::optional<Bytes> {
     space.ignore_expiry();
     attempt = wait.attempt(space, is_first);
     if (attempt.empty()) return Bytes(no_list);
@@ -125,15 +114,13 @@ asio::awaitable<Bytes> Blocked::run_attempt(const Command& command, const Words&
 asio::awaitable<void> Blocked::run(const Command& command, const Words& words) {
   std::optional<Wait> wait;
   std::optional<Bytes> reply;
-  std::optional<detail::SeenState> seen;
   // A log entry needs no barrier before it, but a reply from the local database does.
-  if (command.kind < Command::writes || first_look(server_.db, runner_.database(), command, words, wait, seen)) {
+  if (command.kind < Command::writes || first_look(server_.db, runner_.database(), command, words, wait)) {
     if (command.kind >= Command::writes) connection_.listen();
     const Result<Index> reached = co_await async_barrier(server_.db, asio::use_awaitable);
     if (!sign_in_.may_still_run(words)) co_return connection_.refuse(rights_lost);
-    reply = reached ? first_look(server_.db, runner_.database(), command, words, wait, seen)
+    reply = reached ? first_look(server_.db, runner_.database(), command, words, wait)
                     : error_reply(text_of(reached.error()));
-    if (reached && reply) reply = co_await once_confirmed(server_.db, seen, std::move(*reply));
     // The barrier may have lasted for a whole election. A client that has left must not take what has arrived since.
     if (!reply && connection_.has_ended() && command.kind >= Command::writes) {
       connection_.close();
@@ -194,9 +181,7 @@ asio::awaitable<Bytes> Blocked::wait_for(const Command& command, const Words& as
     const auto is_first = [&](std::size_t key) {
       return key + 1 >= rows.size() || waiters.is_first(id, rows[key + 1]);
     };
-    std::optional<detail::SeenState> seen;
-    reply = next_look(server_.db, runner_.database(), command, wait, is_first, attempt, seen);
-    if (reply && !is_nothing(*reply)) reply = co_await once_confirmed(server_.db, seen, std::move(*reply));
+    reply = next_look(server_.db, runner_.database(), command, wait, is_first, attempt);
     const Words words(attempt.begin(), attempt.end());
     if (!reply) reply = co_await run_attempt(command, words);
   }

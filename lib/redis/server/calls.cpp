@@ -65,14 +65,6 @@ asio::awaitable<Result<void>> async_barrier(SharedCalls& calls, const asio::any_
   return initiate_here<Result<void>>([&calls](auto done) { calls.barrier(std::move(done)); }, thread);
 }
 
-asio::awaitable<Result<void>> async_confirmed(DB& db, detail::SeenState seen) {
-  return detail::initiate<Result<void>>(
-      [&db, seen](auto done) {
-        detail::Host(db).when_confirmed(seen, [done](Result<void> result) { done(std::move(result)); });
-      },
-      asio::use_awaitable);
-}
-
 asio::awaitable<Result<Bytes>> async_run(DB& db, std::string_view name, std::span<const std::string_view> arguments) {
   return detail::initiate<Result<Bytes>>(
       [&db, name, arguments](auto done) {

@@ -7,7 +7,6 @@
 #include <string_view>
 
 #include "flotilla/asio.hpp"
-#include "flotilla/detail/host.hpp"
 #include "redis/server/server.hpp"
 
 namespace flotilla::redis {
@@ -26,8 +25,6 @@ asio::awaitable<Result<Bytes>> async_receive(AsioStream& client, std::size_t byt
 asio::awaitable<Result<Bytes>> async_write(SharedCalls& calls, unsigned database, const std::string& caller,
                                            const Group& group, const asio::any_io_executor& thread);
 asio::awaitable<Result<void>> async_barrier(SharedCalls& calls, const asio::any_io_executor& thread);
-/// See detail::Host::when_confirmed().
-asio::awaitable<Result<void>> async_confirmed(DB& db, detail::SeenState seen);
 asio::awaitable<Result<Bytes>> async_run(DB& db, std::string_view name, std::span<const std::string_view> arguments);
 
 // These two throw a Refusal if they fail.

@@ -65,7 +65,7 @@ struct LongRead {
     Call call{.space = space, .args = args, .out = out, .read = &*txn, .context = &context};
     run_read(*command, call);
     if (const auto& error = txn->error()) return fail(*error);
-    return LongReply{out.take(), space.met_due(), detail::SeenState::of(*txn)};
+    return LongReply{out.take(), space.met_due()};
   }
 };
 

@@ -31,7 +31,6 @@ class ShortReads {
 struct LongReply {
   std::string reply;  ///< as from Writer::take()
   bool met_due = false;
-  detail::SeenState seen = {};
 };
 
 /// Runs the command as a background job, in a new transaction. The job stops if the connection is lost.

@@ -17,8 +17,6 @@ namespace {
 /// The limits of a group, which is a run of commands that share a log entry or a read transaction.
 constexpr std::size_t group_max = 256;
 constexpr std::size_t group_bytes_max = std::size_t{256} << 10;
-/// Once the replies that wait to be confirmed have this size, further reads wait for them.
-constexpr std::size_t held_bytes_max = std::size_t{1} << 20;
 /// After reads that have taken so long, other clients of the thread get their turn.
 constexpr std::chrono::milliseconds turn_time_max{10};
 /// How long the reply to a write is held back at most, if waiting clients cannot be served.
@@ -69,19 +67,17 @@ asio::awaitable<void> Runner::run_reads(std::size_t first, std::size_t last, boo
     bool met_due = false;
     bool yields = false;
     bool is_long = false;
-    std::optional<HeldReplies> held;
     if (const ReadResult txn = server_.db.read(); !txn) {
       connection_.refuse(text_of(txn.error()));
       ++next;
     } else {
-      if (const auto state = detail::SeenState::of(*txn); must_hold(state)) held = HeldReplies{state};
       ShortReads reads(*txn, database_);
       Writer out;
       for (Clock::time_point begin = Clock::now(); next < last && !met_due && !yields && !connection_.is_full();
            ++next) {
         // The user's permissions may have changed while the group waited.
         if (const auto objection = sign_in_.rights_changed() ? sign_in_.objection(group_.words(next)) : std::nullopt) {
-          refuse_read(held, "NOPERM " + *objection);
+          connection_.refuse("NOPERM " + *objection);
           continue;
         }
         is_long = !reads.run(group_.command(next), group_.words(next),
@@ -92,7 +88,7 @@ asio::awaitable<void> Runner::run_reads(std::size_t first, std::size_t last, boo
         }
         // After an error, the transaction finds nothing. The next command gets a new one.
         if (txn->error()) {
-          refuse_read(held, text_of(*txn->error()));
+          connection_.refuse(text_of(*txn->error()));
           ++next;
           break;
         }
@@ -100,13 +96,12 @@ asio::awaitable<void> Runner::run_reads(std::size_t first, std::size_t last, boo
         const Clock::time_point end = Clock::now();
         turn_time_ += end - begin;
         yields = reads.is_used_up() || turn_time_ > turn_time_max;
-        if (!met_due) finish_read(held, next, end - begin, out.view());
-        yields = yields || (held && held->bytes > held_bytes_max);
+        const std::string_view reply = out.view();
+        if (!met_due) finish(group_.command(next), group_.words(next), end - begin, reply.front(), reply.substr(1));
         begin = end;
         out.cut(1);
       }
     }
-    if (held && !held->replies.empty()) co_await release(*held);
     if (is_long) met_due = co_await run_long_read(group_.command(next - 1), group_.words(next - 1));
     if (connection_.is_full()) co_await connection_.finish_sending();
     if (yields) turn_time_ = {};
@@ -117,42 +112,11 @@ asio::awaitable<void> Runner::run_reads(std::size_t first, std::size_t last, boo
   }
 }
 
-bool Runner::must_hold(const detail::SeenState& seen) const {
-  return group_.reads() && server_.options.reads == Consistency::linearizable &&
-         !detail::Host(server_.db).is_confirmed(seen);
-}
-
-void Runner::finish_read(std::optional<HeldReplies>& held, std::size_t position, Clock::duration time,
-                         std::string_view reply) {
-  if (!held) return finish(group_.command(position), group_.words(position), time, reply.front(), reply.substr(1));
-  held->replies.push_back({position, time, std::string(reply)});
-  held->bytes += reply.size();
-}
-
-void Runner::refuse_read(std::optional<HeldReplies>& held, std::string text) {
-  if (!held) return connection_.refuse(text);
-  held->replies.push_back({.text = std::move(text), .is_refusal = true});
-}
-
-asio::awaitable<void> Runner::release(const HeldReplies& held) {
-  const Result<void> confirmed = co_await async_confirmed(server_.db, held.seen);
-  for (const auto& [position, time, text, is_refusal] : held.replies) {
-    if (is_refusal || !confirmed) {
-      connection_.refuse(is_refusal ? text : text_of(confirmed.error()));
-    } else {
-      finish(group_.command(position), group_.words(position), time, text.front(), std::string_view(text).substr(1));
-    }
-  }
-}
-
 /// Returns true, and appends no reply, if the command has met a key that has expired by the local clock.
 asio::awaitable<bool> Runner::run_long_read(const Command& command, std::span<const std::string_view> words) {
   const Clock::time_point begin = Clock::now();
-  Result<LongReply> read = co_await read_in_job(server_, connection_, command, words, database_, sign_in_.rights());
-  if (read && !read->met_due && must_hold(read->seen)) {
-    const Result<void> confirmed = co_await async_confirmed(server_.db, read->seen);
-    if (!confirmed) read = fail(confirmed.error());
-  }
+  const Result<LongReply> read =
+      co_await read_in_job(server_, connection_, command, words, database_, sign_in_.rights());
   if (!read) {
     connection_.refuse(text_of(read.error()));
   } else if (!read->met_due) {

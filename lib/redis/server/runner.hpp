@@ -63,26 +63,6 @@ class Runner {
   bool uses_up_turn(Clock::duration time);
 
  private:
-  /// The replies of reads in one transaction, which wait until its state is confirmed.
-  struct HeldReplies {
-    struct Reply {
-      std::size_t position = 0;  ///< in the group
-      Clock::duration time{};
-      std::string text;         ///< as from Writer::take()
-      bool is_refusal = false;  ///< then `text` is that of the error
-    };
-    detail::SeenState seen;
-    std::vector<Reply> replies = {};
-    std::size_t bytes = 0;
-  };
-
-  /// Whether replies from this state must wait.
-  bool must_hold(const detail::SeenState& seen) const;
-  /// These two append the reply to a read, or add it to `held` if that is set.
-  void finish_read(std::optional<HeldReplies>& held, std::size_t position, Clock::duration time,
-                   std::string_view reply);
-  void refuse_read(std::optional<HeldReplies>& held, std::string text);
-  asio::awaitable<void> release(const HeldReplies& held);
   asio::awaitable<void> run_reads(std::size_t first, std::size_t last, bool seen);
   asio::awaitable<bool> run_long_read(const Command& command, std::span<const std::string_view> words);
   asio::awaitable<bool> run_writes();

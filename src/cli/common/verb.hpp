@@ -65,7 +65,6 @@ void add_doctor(Program& program);
 void add_verify(Program& program);
 void add_restore(Program& program);
 void add_recover(Program& program);
-void add_decide(Program& program);
 void add_skip(Program& program);
 void add_replay(Program& program);
 void add_explain(Program& program);

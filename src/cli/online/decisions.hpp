@@ -1,11 +1,9 @@
-// The subcommands with which an operator gets a running cluster past an entry (docs/design.md, "Decisions").
+// How an operator gets a running cluster past an entry (docs/design.md, "Decisions").
 #pragma once
 
 #include <string>
-#include <string_view>
 
 #include "cli/common/connection.hpp"
-#include "flotilla/survey.hpp"
 
 namespace flotilla::cli {
 

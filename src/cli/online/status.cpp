@@ -220,10 +220,10 @@ int run_status(const StatusWords& words) {
 }  // namespace
 
 bool CatchingUp::is_complete(const Health& health) {
-  // Members that confirm their answers settle a difference by themselves, and notice a moment later that it is gone.
+  // Members settle a difference by themselves, and notice a moment later that it is gone.
   const auto is_settling = [](const MemberHealth& member) {
     const Status& status = *member.status;
-    return status.confirms_answers && (status.unconfirmed || (status.diverged && *status.diverged == Errc::diverged));
+    return status.unconfirmed || (status.diverged && *status.diverged == Errc::diverged);
   };
   if (!all_work(health) || std::ranges::any_of(health.members, is_settling)) {
     goal_.reset();

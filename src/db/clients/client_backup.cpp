@@ -14,13 +14,12 @@ constexpr std::size_t part_bytes = 1u << 20;
 
 }  // namespace
 
-void ClientBackup::start(Consistency consistency) {
+void ClientBackup::start() {
   auto done = [self = shared_from_this()](Result<Backup> made) {
     const auto shared = std::make_shared<Result<Backup>>(std::move(made));
     self->frames_->post([self, shared] { self->begin_to_send(std::move(*shared)); });
   };
-  make_backup(
-      db_, Job::Kind::copy, std::move(done), [frames = frames_] { return !frames->is_open(); }, consistency);
+  make_backup(db_, Job::Kind::copy, std::move(done), [frames = frames_] { return !frames->is_open(); });
 }
 
 void ClientBackup::begin_to_send(Result<Backup> made) {

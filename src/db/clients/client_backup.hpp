@@ -23,7 +23,7 @@ class ClientBackup final : public ClientFlow, public std::enable_shared_from_thi
   ClientBackup(detail::DbImpl& db, std::shared_ptr<client::FrameStream> frames, std::uint64_t id)
       : db_(db), frames_(std::move(frames)), id_(id) {}
 
-  void start(Consistency consistency);
+  void start();
   void go_on() override;
   void end() override {
     ended_ = true;

@@ -184,12 +184,7 @@ void ClientFeed::wait() {
     // After the news were collected, so that they have nothing from after a revocation.
     const auto is_valid = [&](const ReadTxn& txn) { return check_subscription(self->caller_, txn, wanted); };
     if (!self->caller_.name().empty() && !self->db_.read_local().and_then(is_valid)) return self->frames_->close();
-    const auto pass_on = [self, found](const Result<void>& confirmed) {
-      confirmed ? self->frames_->post([self, found] { self->take(*found); }) : self->frames_->close();
-    };
-    if (!found->content) return pass_on({});
-    // The content is newer than the news, so it may not be confirmed yet.
-    self->db_.when_confirmed({found->content->position().index, found->content->position().digest}, pass_on, {});
+    self->frames_->post([self, found] { self->take(*found); });
   };
   auto subscription = db_.subscribe(wanted_, tell);
   if (!subscription) return frames_->close();

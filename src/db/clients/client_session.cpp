@@ -53,8 +53,8 @@ bool was_read(const KeyValue& pair, const Rows& rows, TableKind kind) {
   return rows.backward ? pair.second >= rows.after->second : pair.second <= rows.after->second;
 }
 
-/// Returns the answer, or nullopt if it needs another turn. With an answer from the data, it also says which state it has seen.
-using Read = std::function<std::optional<Result<std::string>>(const Turn&, DigestAt& seen)>;
+/// Returns the answer, or nullopt if it needs another turn.
+using Read = std::function<std::optional<Result<std::string>>(const Turn&)>;
 
 /// Reads one page from one transaction.
 class PageReader {
@@ -66,7 +66,6 @@ class PageReader {
         table_(txn_.table(wanted.table)),
         range_(rows_.backward ? table_.range_backward(rows_.low, rows_.high) : table_.range(rows_.low, rows_.high)) {}
 
-  DigestAt seen() const { return {txn_.index(), txn_.digest()}; }
   std::optional<Result<std::string>> read(const Turn& turn) {
     while (at_ != std::default_sentinel && take(*at_)) {
       ++at_;
@@ -102,25 +101,22 @@ class PageReader {
   std::size_t bytes_ = 0;
 };
 
-/// Opens a read transaction, in which the caller has this right. Unless `seen` is nullptr, it receives the state.
-Result<ReadTxn> read_as(detail::DbImpl& db, const model::Caller& caller, const model::Permission& wanted,
-                        DigestAt* seen = nullptr) {
+/// Opens a read transaction, in which the caller has this right.
+Result<ReadTxn> read_as(detail::DbImpl& db, const model::Caller& caller, const model::Permission& wanted) {
   auto txn = db.read_local();
   if (!txn) return txn;
-  if (seen != nullptr) *seen = {txn->index(), txn->digest()};
   const auto allowed = caller.check(*txn, wanted);
   return allowed ? std::move(txn) : fail(allowed.error());
 }
 
 Read read_page(detail::DbImpl& db, const model::Caller& caller, client::WantedRows wanted, const Stream& stream) {
-  return [&db, &caller, &stream, wanted = std::move(wanted), reader = std::shared_ptr<PageReader>()](
-             const Turn& turn, DigestAt& seen) mutable -> Read::result_type {
+  return [&db, &caller, &stream, wanted = std::move(wanted),
+          reader = std::shared_ptr<PageReader>()](const Turn& turn) mutable -> Read::result_type {
     if (!reader) {
       auto txn = read_as(db, caller, {Right::read, wanted.table});
       if (!txn) return fail(txn.error());
       reader = std::make_shared<PageReader>(std::move(*txn), wanted, stream);
     }
-    seen = reader->seen();
     return reader->read(turn);
   };
 }
@@ -185,7 +181,6 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
     std::uint64_t id = 0;
     CallOptions call;
     std::shared_ptr<detail::HeldMemory> memory = {};
-    bool is_local = true;  ///< its answer need not be confirmed
   };
 
   void receive(const net::ReceivedFrame& frame);
@@ -194,19 +189,18 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   void serve(const Request& request, Ask ask, Decoder& in);
   void greet(const Request& request);
   void run_query(const Request& request, Decoder& in, Ask ask);
-  Result<std::string> list_tables(DigestAt& seen, std::optional<TableKind> only = {});
-  Result<std::string> list_schema(std::string_view only, DigestAt& seen);
+  Result<std::string> list_tables(std::optional<TableKind> only = {});
+  Result<std::string> list_schema(std::string_view only);
   bool ends_with_token();
   void run_command(const Request& request, Decoder& in);
-  void read(Request request, Consistency consistency, Read make);
+  void read(const Request& request, Consistency consistency, Read make);
   void read_on();
-  void answer_read(const Request& request, Result<std::string> result, const DigestAt& seen);
   void consume(const Request& request, Decoder& in);
   void change(const Request& request, Decoder& in);
   void subscribe(const Request& request, Decoder& in);
   void begin_feed(const Request& request, Subscribe wanted);
   void backup(const Request& request, Consistency consistency);
-  void begin_backup(const Request& request, Consistency consistency);
+  void begin_backup(const Request& request);
   void summarize(const Request& request, Index at);
   void relay(const Request& request, Decoder& in);
 
@@ -218,8 +212,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   /// Whether the member has no other command than the present request. Waking threads then takes most of a command's time. With more
   /// of them, it pays to let each thread gather its work.
   bool is_alone() const { return outstanding_ == 1 && !db_.has_calls(); }
-  std::size_t unsent_bytes() const { return frames_->unsent_bytes() + unconfirmed_bytes_; }
-  bool is_busy() const { return outstanding_ >= outstanding_max || unsent_bytes() >= unsent_bytes_max; }
+  bool is_busy() const { return outstanding_ >= outstanding_max || frames_->unsent_bytes() >= unsent_bytes_max; }
   void release() {
     if (!is_busy() && held_.exchange(false)) frames_->release();
   }
@@ -237,8 +230,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   std::deque<std::pair<Request, Read>> reads_;  ///< that wait until earlier answers are sent
   bool is_reading_ = false;  ///< the first of them holds a transaction, so it must not wait for the client
   bool awaits_turn_ = false;
-  std::atomic<std::size_t> outstanding_ = 0;        ///< requests without an answer
-  std::atomic<std::size_t> unconfirmed_bytes_ = 0;  ///< of the answers that answer_read() holds
+  std::atomic<std::size_t> outstanding_ = 0;  ///< requests without an answer
   std::atomic<bool> held_ = false;
   std::atomic<bool> known_ = false;  ///< a request has arrived
 };
@@ -308,8 +300,8 @@ bool ClientSession::ends_with_token() {
   return begun.has_value();
 }
 
-Result<std::string> ClientSession::list_tables(DigestAt& seen, std::optional<TableKind> only) {
-  const auto txn = read_as(db_, caller_, {Right::nothing}, &seen);
+Result<std::string> ClientSession::list_tables(std::optional<TableKind> only) {
+  const auto txn = read_as(db_, caller_, {Right::nothing});
   if (!txn) return fail(txn.error());
   std::vector<std::string> names = txn->tables();
   std::erase_if(names, [&](const std::string& name) {
@@ -318,8 +310,8 @@ Result<std::string> ClientSession::list_tables(DigestAt& seen, std::optional<Tab
   return client::encode_record(names);
 }
 
-Result<std::string> ClientSession::list_schema(std::string_view only, DigestAt& seen) {
-  const auto txn = read_as(db_, caller_, {only.empty() ? Right::nothing : Right::read, only}, &seen);
+Result<std::string> ClientSession::list_schema(std::string_view only) {
+  const auto txn = read_as(db_, caller_, {only.empty() ? Right::nothing : Right::read, only});
   if (!txn) return fail(txn.error());
   if (auto named = detail::CatalogView(*txn).check_name(only); !named) return fail(named.error());
   const std::vector<std::string> all = detail::SchemaRows::of(*txn, only);
@@ -367,8 +359,8 @@ void ClientSession::serve(const Request& request, Ask ask, Decoder& in) {
       const auto consistency = static_cast<Consistency>(in.u8());
       std::string table(in.bytes());
       std::string key(in.bytes());
-      read(request, consistency, [this, table = std::move(table), key = std::move(key)](const Turn&, DigestAt& seen) {
-        auto found = state::read_value(ReadResult(read_as(db_, caller_, {Right::read, table}, &seen)), table, key);
+      read(request, consistency, [this, table = std::move(table), key = std::move(key)](const Turn&) {
+        auto found = state::read_value(ReadResult(read_as(db_, caller_, {Right::read, table})), table, key);
         if (!found) return Result<std::string>(fail(found.error()));
         return Result<std::string>(*found ? '\1' + **found : std::string(1, '\0'));
       });
@@ -381,16 +373,15 @@ void ClientSession::serve(const Request& request, Ask ask, Decoder& in) {
     }
     case Ask::tables:
       read(request, in.done() ? Consistency::linearizable : static_cast<Consistency>(in.u8()),
-           [this](const Turn&, DigestAt& seen) { return list_tables(seen); });
+           [this](const Turn&) { return list_tables(); });
       break;
     case Ask::duplicates:
       read(request, Consistency::linearizable,
-           [this](const Turn&, DigestAt& seen) { return list_tables(seen, TableKind::sorted_duplicates); });
+           [this](const Turn&) { return list_tables(TableKind::sorted_duplicates); });
       break;
     case Ask::schema: {
       const auto consistency = static_cast<Consistency>(in.u8());
-      read(request, consistency,
-           [this, only = std::string(in.bytes())](const Turn&, DigestAt& seen) { return list_schema(only, seen); });
+      read(request, consistency, [this, only = std::string(in.bytes())](const Turn&) { return list_schema(only); });
       break;
     }
     case Ask::query:
@@ -428,6 +419,7 @@ void ClientSession::greet(const Request& request) {
   if (status.log_waiting >= hanging_write) greeting.obstacle = "its disk does not finish a write";
   if (status.unwritten != Unwritten::nothing) greeting.obstacle = status.refusing->message();
   if (const auto unverified = db_.unverified()) greeting.obstacle = unverified->message();
+  if (const auto unreadable = db_.unreadable()) greeting.obstacle = unreadable->message();
   if (status.fenced) greeting.obstacle = status.diverged->message();
   if (!greeting.obstacle.empty()) greeting.has_leader = false;  // its calls would time out, so clients prefer others
   // The log's time follows the median of the members' clocks, but it never goes back.
@@ -457,13 +449,12 @@ void ClientSession::run_command(const Request& request, Decoder& in) {
 }
 
 /// Runs `make` on the thread of the stream, because it may have to wait for the disk.
-void ClientSession::read(Request request, Consistency consistency, Read make) {
-  request.is_local = consistency == Consistency::local;
+void ClientSession::read(const Request& request, Consistency consistency, Read make) {
   const auto begin = [self = shared_from_this(), request, make = std::move(make)] {
     self->reads_.emplace_back(request, make);
     self->read_on();
   };
-  if (request.is_local) return begin();
+  if (consistency == Consistency::local) return begin();
   db_.barrier(
       [self = shared_from_this(), request, begin](const Result<Index>& reached) {
         reached ? self->frames_->post(begin) : self->answer(request, fail(reached.error()));
@@ -476,14 +467,13 @@ void ClientSession::read_on() {
   if (!frames_->is_open()) reads_.clear();
   if (reads_.empty() || awaits_turn_) return;
   const Turn turn;
-  while (!reads_.empty() && frames_->is_open() && (is_reading_ || unsent_bytes() < unsent_bytes_max)) {
+  while (!reads_.empty() && frames_->is_open() && (is_reading_ || frames_->unsent_bytes() < unsent_bytes_max)) {
     auto [request, make] = std::move(reads_.front());
     reads_.pop_front();
-    DigestAt seen;
-    auto result = make(turn, seen);
+    auto result = make(turn);
     is_reading_ = !result;
     if (result) {
-      answer_read(request, std::move(*result), seen);
+      answer(request, *result);
     } else {
       reads_.emplace_front(std::move(request), std::move(make));
     }
@@ -494,25 +484,6 @@ void ClientSession::read_on() {
       self->read_on();
     });
   }
-}
-
-/// The answer of a linearizable read waits until the state that it has seen is confirmed. Later reads go on meanwhile.
-void ClientSession::answer_read(const Request& request, Result<std::string> result, const DigestAt& seen) {
-  if (request.is_local || !result || db_.is_confirmed(seen)) return answer(request, result);
-  const std::size_t bytes = result->size();
-  const auto held = std::make_shared<const Result<std::string>>(std::move(result));
-  const auto memory = std::make_shared<detail::HeldMemory>(frames_->stream());
-  memory->set(bytes);
-  unconfirmed_bytes_ += bytes;
-  const auto send = [self = shared_from_this(), request, held, memory, bytes](const Result<void>& confirmed) {
-    self->frames_->post([self, request, held, memory, bytes, confirmed] {
-      self->unconfirmed_bytes_ -= bytes;
-      memory->set(0);  // the stream counts them from now on
-      confirmed ? self->answer(request, *held) : self->answer(request, fail(confirmed.error()));
-      self->read_on();
-    });
-  };
-  db_.when_confirmed(seen, send, request.call);
 }
 
 void ClientSession::consume(const Request& request, Decoder& in) {
@@ -570,19 +541,19 @@ void ClientSession::backup(const Request& request, Consistency consistency) {
     return db_.barrier(
         [self = shared_from_this(), request](const Result<Index>& reached) {
           if (!reached) return self->answer(request, fail(reached.error()));
-          self->frames_->post([self, request] { self->begin_backup(request, Consistency::linearizable); });
+          self->frames_->post([self, request] { self->begin_backup(request); });
         },
         request.call);
   }
-  begin_backup(request, consistency);
+  begin_backup(request);
 }
 
-void ClientSession::begin_backup(const Request& request, Consistency consistency) {
+void ClientSession::begin_backup(const Request& request) {
   if (flow_ || !frames_->is_open()) return frames_->close();
   if (!ends_with_token()) return;
   const auto backup = std::make_shared<ClientBackup>(db_, frames_, request.id);
   flow_ = backup;
-  backup->start(consistency);
+  backup->start();
 }
 
 void ClientSession::summarize(const Request& request, Index at) {

@@ -119,7 +119,6 @@ constexpr std::pair<std::string_view, Result<void> (*)(Options&, const OptionTex
     {"checkpoint_log_bytes", set_field<&Options::checkpoint_log_bytes>},
     {"checkpoint_growth_bytes", set_field<&Options::checkpoint_growth_bytes>},
     {"checkpoint_interval_ms", set_field<&Options::checkpoint_interval>},
-    {"confirm_answers", set_field<&Options::confirm_answers>},
     {"build_id", set_field<&Options::build_id>},
     {"accept_changed_replay", set_field<&Options::accept_changed_replay>},
     {"auto_migrate", set_field<&Options::auto_migrate>},

@@ -52,7 +52,6 @@ struct LiveQueries::Outcome {
 struct LiveQueries::Run {
   std::shared_ptr<const Outcome> outcome;
   std::optional<state::ReadSet> reads = {};  ///< empty if the member could not run the query, so that it is retried
-  DigestAt seen = {};                        ///< only with `reads`
 };
 
 struct LiveQueries::SharedQuery : WatchedReads::Reads, std::enable_shared_from_this<SharedQuery> {
@@ -331,34 +330,13 @@ void LiveQueries::run_next(RunQueue& queue, Lock& lock) {
   invite_another_thread();
   lock.unlock();
   Run run;
-  bool is_held = false;
   static_cast<void>(net::thrown_by([&] {
     const Duration before = processor_time_of_thread();
     run = execute(*query);
     query->processor_time = processor_time_of_thread() - before;
-    if (!run.reads || db_.is_confirmed(run.seen)) return;
-    hold(query, std::exchange(run, {}));
-    is_held = true;
   }));
   lock.lock();
-  if (!is_held) publish(*query, std::move(run));
-}
-
-/// Publishes the run once its state is confirmed. If that fails, the handlers get the error, and the query is retried.
-void LiveQueries::hold(const std::shared_ptr<SharedQuery>& query, Run run) {
-  const auto held = std::make_shared<std::optional<Run>>(std::move(run));
-  const auto release = [this, weak = std::weak_ptr(query), held](const Result<void>& confirmed) {
-    submit([this, weak, held, confirmed] {
-      const std::lock_guard lock(mutex_);
-      const std::shared_ptr<SharedQuery> waiting = weak.lock();
-      if (waiting && *held) {  // a job that has thrown is repeated
-        if (!confirmed) *held = Run{Outcome::of(fail(confirmed.error()))};
-        publish(*waiting, *std::exchange(*held, std::nullopt));
-      }
-      request_work();
-    });
-  };
-  db_.when_confirmed((*held)->seen, release, {.timeout = query->wanted.options.timeout});
+  publish(*query, std::move(run));
 }
 
 void LiveQueries::publish(SharedQuery& query, Run run) {
@@ -382,7 +360,7 @@ LiveQueries::Run LiveQueries::execute(SharedQuery& query) {
       *txn, {name, args, options, db_.queries().deadline_of(options), [&] { return query.ended.load(); }},
       &reads.emplace());
   if (!Queries::follows_from_data(answer)) reads.reset();
-  return {Outcome::of(std::move(answer)), std::move(reads), {txn->index(), txn->digest()}};
+  return {Outcome::of(std::move(answer)), std::move(reads)};
 }
 
 /// Ends a run. The query becomes idle if its result is still valid and the feed can tell when that changes. Otherwise

@@ -14,8 +14,7 @@
 //
 // Invariants:
 // - A shared query is in exactly one state: idle, scheduled (it has a due time), or running (it waits in a run queue,
-//   a thread executes it, or its result waits to be confirmed). So its runs never overlap.
-// - A result is delivered only once the state that it has seen is confirmed (docs/design.md, "Confirmed answers").
+//   or a thread executes it). So its runs never overlap.
 // - The results of a shared query never go back to a lower log index.
 // - A subscriber gets results only from runs that began after it was attached, and it is attached only once the member
 //   is as current as its options demand.
@@ -77,7 +76,6 @@ class LiveQueries : public std::enable_shared_from_this<LiveQueries> {
   void on_news(const News& news);
   void run_time_slice(RunQueue& queue);
   Run execute(SharedQuery& query);
-  void hold(const std::shared_ptr<SharedQuery>& query, Run run);
   void remove(const std::shared_ptr<Subscriber>& subscriber);
   void enqueue_due();
   void poll_schema();

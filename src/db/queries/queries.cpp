@@ -33,10 +33,6 @@ bool is_linearizable(const model::QueryOptions& options) {
   return options.consistency == Consistency::linearizable;
 }
 
-CallOptions call_until(Queries::Clock::time_point deadline) {
-  return {.timeout = std::chrono::ceil<std::chrono::milliseconds>(deadline - Queries::Clock::now())};
-}
-
 }  // namespace
 
 struct Queries::Started {
@@ -98,18 +94,6 @@ Result<Queries::Answer> Queries::run(std::string_view name, const std::vector<By
                   db_.options().log_sink);
 }
 
-Result<Queries::Answer> Queries::run_confirmed(std::string_view name, const std::vector<Bytes>& args,
-                                               const model::Caller& caller, const detail::Abandoned& abandoned) {
-  const model::QueryOptions options{.consistency = Consistency::local, .caller = caller};
-  const Clock::time_point deadline = deadline_of(options);
-  DigestAt seen;
-  Result<Answer> result = run_now({name, args, options, deadline, abandoned}, seen);
-  if (follows_from_data(result)) {
-    if (auto confirmed = db_.await_confirmed(seen, call_until(deadline)); !confirmed) result = fail(confirmed.error());
-  }
-  return shown_to(caller, std::move(result), db_.options().log_sink);
-}
-
 void Queries::start(client::WantedQuery wanted, detail::AnswerCompletion done, detail::Abandoned abandoned,
                     OfferPart offer_part) {
   const Clock::time_point deadline = deadline_of(wanted.options);
@@ -124,28 +108,11 @@ void Queries::start(client::WantedQuery wanted, detail::AnswerCompletion done, d
     if (!current) return call->done(fail(current.error()));
     const auto work = [this, call](const Error* refusal) {
       if (refusal != nullptr) return call->done(fail(*refusal));
-      DigestAt seen;
-      Result<Answer> result = run_now({call->wanted.name, call->wanted.args, call->wanted.options, call->deadline,
-                                       call->abandoned, call->offer_part},
-                                      seen);
-      finish(call, std::move(result), seen);
+      call->done(run_now({call->wanted.name, call->wanted.args, call->wanted.options, call->deadline, call->abandoned,
+                          call->offer_part}));
     };
     submit(call->wanted.name, call->deadline, work, call->abandoned);
   });
-}
-
-/// A linearizable result waits until the state that it has seen is confirmed. It holds no thread and no transaction meanwhile.
-void Queries::finish(const std::shared_ptr<const Started>& call, Result<Answer> result, const DigestAt& seen) {
-  if (!is_linearizable(call->wanted.options) || !follows_from_data(result) || db_.is_confirmed(seen))
-    return call->done(std::move(result));
-  const auto held = std::make_shared<Result<Answer>>(std::move(result));
-  const auto release = [this, call, held](const Result<void>& confirmed) {
-    if (!confirmed) return call->done(fail(confirmed.error()));
-    // This is the member's loop, which must not run a completion that expects a thread of the pool.
-    submit({}, Clock::time_point::max(),
-           [call, held](const Error* refusal) { call->done(refusal == nullptr ? std::move(*held) : fail(*refusal)); });
-  };
-  db_.when_confirmed(seen, release, call_until(call->deadline));
 }
 
 void Queries::catch_up(const model::QueryOptions& options, std::function<void(const Result<void>&)> done) {
@@ -156,15 +123,10 @@ void Queries::catch_up(const model::QueryOptions& options, std::function<void(co
               {.timeout = options.timeout}, is_linearizable(options) ? Index() : options.at_least);
 }
 
-Result<Queries::Answer> Queries::run_now(const Call& call, DigestAt& seen) {
+Result<Queries::Answer> Queries::run_now(const Call& call) {
   if (call.abandoned && call.abandoned()) return fail(Errc::closed, "the caller has gone");
   const auto txn = db_.read_local();
   if (!txn) return fail(txn.error());
-  seen = {txn->index(), txn->digest()};
-  if (call.offer_part && is_linearizable(call.options)) {  // its parts leave before it ends
-    if (auto confirmed = db_.await_confirmed(seen, call_until(call.deadline)); !confirmed)
-      return fail(confirmed.error());
-  }
   return run_in(*txn, call, nullptr);
 }
 

@@ -45,9 +45,6 @@ class Queries {
   /// Waits until the member is as current as the options demand, and runs the query on this thread.
   Result<Answer> run(std::string_view name, const std::vector<Bytes>& args, const model::QueryOptions& options,
                      const detail::Abandoned& abandoned = {});
-  /// See detail::Host::query_confirmed().
-  Result<Answer> run_confirmed(std::string_view name, const std::vector<Bytes>& args, const model::Caller& caller,
-                               const detail::Abandoned& abandoned);
   /// Like run(), but returns at once. The query runs on a thread of the pool.
   void start(client::WantedQuery wanted, detail::AnswerCompletion done, detail::Abandoned abandoned = {},
              OfferPart offer_part = {});
@@ -74,8 +71,7 @@ class Queries {
  private:
   struct Started;
 
-  Result<Answer> run_now(const Call& call, DigestAt& seen);
-  void finish(const std::shared_ptr<const Started>& call, Result<Answer> result, const DigestAt& seen);
+  Result<Answer> run_now(const Call& call);
   Result<Answer> run_in_scope(const ReadTxn& txn, const Call& call, state::ReadSet* reads);
   void count(std::string_view name, Duration time, const Result<Answer>& answer);
   Result<Bytes> invoke(const ReadTxn& txn, const Call& call) const;

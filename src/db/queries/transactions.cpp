@@ -172,16 +172,12 @@ void start_attempt_read(DB& db, bool is_sql,
                         CompletionOf<Bytes> done) {
   DbImpl& impl = *DbAccess::impl_of(db);
   const Clock::time_point deadline = impl.queries().deadline_of({});
-  const auto finish = std::make_shared<CompletionOf<Bytes>>(std::move(done));
-  const auto work = [&impl, deadline, read = std::move(read), finish](const Error* refusal) {
+  const auto work = [&impl, deadline, read = std::move(read), done = std::move(done)](const Error* refusal) {
     const Result<ReadTxn> txn = refusal != nullptr ? fail(*refusal) : impl.read_local();
-    if (!txn) return (*finish)(fail(txn.error()));
+    if (!txn) return done(fail(txn.error()));
     Result<Bytes> result = fail(Errc::overloaded, "this member has too little memory for the read");
     static_cast<void>(net::thrown_by([&] { result = read(*txn, stop_at(impl, deadline)); }));
-    const auto release = [finish, result = std::move(result)](const Result<void>& confirmed) {
-      (*finish)(confirmed ? result : fail(confirmed.error()));
-    };
-    impl.when_confirmed({txn->index(), txn->digest()}, release, {});
+    done(std::move(result));
   };
   impl.queries().submit(is_sql ? sql_query : "", deadline, work);
 }

@@ -44,15 +44,17 @@ bool BufferedTxn::is_off(std::uint64_t time) {
   return mode_ == Mode::off;
 }
 
-int BufferedTxn::begin(std::uint64_t time) {
+int BufferedTxn::begin(std::uint64_t time, bool is_ahead) {
   View& view = pairs_.view();
-  const bool is_bypassed = is_off(time) || bypass_.bypasses_next_batch();
-  if (const int code = is_bypassed ? 0 : buffer_.prepare(view); code != 0) return code;
+  // A pending batch that bypasses the buffer is written twice, so it always tries the buffer first.
+  const bool is_bypassed = !is_ahead && (is_off(time) || bypass_.bypasses_next_batch());
+  if (const int code = is_bypassed ? 0 : buffer_.prepare(view, is_ahead); code != 0) return noted(code);
   if (is_bypassed || lacks_layer(view) || !begin_reading()) {
     const int code = buffer_.drain();
-    return code != 0 ? code : direct_.begin();
+    return code != 0 ? noted(code) : direct_.begin();
   }
-  view.see_newest_commit();
+  view.see_pending();
+  view.is_of_batch = true;
   ++view.parts[View::active].commit;  // the batch sees its own writes
   layer_ = view.parts[View::active].layer.get();
   pairs_.record_suggested_ranges();
@@ -76,6 +78,7 @@ void BufferedTxn::end() noexcept {
   layer_ = nullptr;
   observer_ = nullptr;
   command_begin_.reset();
+  must_wait_ = false;
 }
 
 int BufferedTxn::get(MDB_dbi dbi, std::string_view key, std::string_view& value) {
@@ -236,6 +239,7 @@ int BufferedTxn::write(MDB_dbi dbi, TableKind kind, const PairWrite& write, Writ
     const bool is_one = kind == TableKind::plain || write.value;
     const int code = is_one ? write_pair(dbi, kind, write, observer) : remove_pairs(dbi, kind, write.key, observer);
     if (code != no_room) return code;
+    buffer_.outgrew(*layer_);
   }
   const int code = fall_back_to_lmdb();
   return code != 0 ? code : direct_.write(dbi, kind, write, observer);
@@ -257,6 +261,7 @@ int BufferedTxn::in_lmdb(MDB_txn*& txn) {
 /// The layers and the read transaction are kept until end(), because the running command may hold views of them.
 int BufferedTxn::fall_back_to_lmdb() {
   if (!is_buffered()) return 0;
+  if (pairs_.view().has_pending()) return noted(WriteBuffer::needs_confirmation);
   bypass_.batch_fell_back();
   int code = apply_queued_puts();
   if (code == 0) code = buffer_.drain();
@@ -327,6 +332,7 @@ Result<bool> BufferedTxn::commit(unsigned refusals) {
   FLOTILLA_ASSERT(queue_.puts().empty());
   int code = is_buffered() ? write_counts() : no_room;
   if (code == 0 && buffer_.commit(pairs_.view())) {
+    layer_->publish(layer_->committed());
     written_.clear();
     bypass_.batch_fitted();
     return true;
@@ -336,6 +342,32 @@ Result<bool> BufferedTxn::commit(unsigned refusals) {
   if (lacks_space) bypass_.report(Bypass::Reason::space);
   if (code != 0) return fail(lmdb::error_of(code, "commit"));
   return direct_.commit(refusals);
+}
+
+bool BufferedTxn::hold(PendingWrites& pending) {
+  FLOTILLA_ASSERT(queue_.puts().empty() && pending.written.empty());
+  if (!is_buffered() || write_counts() != 0 || !buffer_.commit(pairs_.view())) return false;
+  pending.layer = pairs_.view().parts[View::active].layer;
+  pending.commit = layer_->committed();
+  pending.written.swap(written_);
+  return true;
+}
+
+void BufferedTxn::drop(PendingWrites& pending) {
+  FLOTILLA_ASSERT(layer_ == nullptr && pending.layer->has_pending() && pending.commit == pending.layer->committed());
+  View view;
+  buffer_.refresh(view);
+  for (; !pending.written.empty(); pending.written.pop_back()) {
+    const auto& [change, dbi, added] = pending.written.back();
+    change.undo();
+    if (added >= 0 || change.node->table != dbi) continue;
+    // The pair is back, and a later batch may have found its place empty in the next layer too.
+    for (const View::Part& part : view.parts) {
+      if (part.layer) part.layer->empty_ranges().on_insert(dbi, change.node->sort_key());
+    }
+  }
+  std::exchange(pending.layer, nullptr)->uncommit();
+  buffer_.free_stored_layer();
 }
 
 int BufferedTxn::restart() {

@@ -2,7 +2,8 @@
 //
 // The buffer cannot take everything: a new table, a command that is larger than its free space, or writes whose flush
 // may not fit on the disk. The batch then *falls back* to LMDB: it flushes the buffer, repeats its own writes in an
-// LMDB write transaction, and continues there. A running command does not notice that.
+// LMDB write transaction, and continues there. A running command does not notice that. But no flush may include pending
+// batches, so while there are any, the batch fails instead, and must run again once they are gone.
 #pragma once
 
 #include <array>
@@ -15,6 +16,7 @@
 
 #include "engine/buffer/bypass.hpp"
 #include "engine/buffer/merged_pairs.hpp"
+#include "engine/buffer/pending_writes.hpp"
 #include "engine/buffer/policy.hpp"
 #include "engine/buffer/put_queue.hpp"
 #include "engine/buffer/write_buffer.hpp"
@@ -30,8 +32,14 @@ class BufferedTxn final : public BatchTxn {
   BufferedTxn& operator=(const BufferedTxn&) = delete;
   ~BufferedTxn() override;
 
-  /// `time` is the log time of the batch. end() must follow, also after an error.
-  [[nodiscard]] int begin(std::uint64_t time);
+  /// `time` is the log time of the batch. `is_ahead`: hold() will end it, instead of commit(). end() must follow, also after an error.
+  [[nodiscard]] int begin(std::uint64_t time, bool is_ahead = false);
+  /// Whether the last error was WriteBuffer::needs_confirmation.
+  bool must_wait() const noexcept { return must_wait_; }
+  /// Ends the batch so that only later batches see it. Returns false if the buffer cannot keep it; restart() or end() must follow then.
+  [[nodiscard]] bool hold(PendingWrites& pending);
+  /// Undoes the newest pending batch. Requires: no batch is running.
+  void drop(PendingWrites& pending);
 
   int get(MDB_dbi dbi, std::string_view key, std::string_view& value) override;
   int count(MDB_dbi dbi, std::uint64_t& pairs) override;
@@ -51,13 +59,12 @@ class BufferedTxn final : public BatchTxn {
   void end() noexcept override;
 
  private:
-  struct Written {
-    Layer::Change change;
-    MDB_dbi dbi;
-    int added_pairs;  ///< how the write has changed the size of the table
-  };
   /// The functions below return this code if they have changed nothing, and the batch must fall back to LMDB.
   static constexpr int no_room = -2000;
+  int noted(int code) noexcept {
+    must_wait_ = code == WriteBuffer::needs_confirmation;
+    return code;
+  }
   bool is_off(std::uint64_t time);
   bool lacks_layer(const View& view);
   bool begin_reading() noexcept;
@@ -89,6 +96,7 @@ class BufferedTxn final : public BatchTxn {
   std::uint64_t resized_at_ = 0;
   // These describe the running batch:
   Layer* layer_ = nullptr;  ///< nullptr while the batch runs in direct_
+  bool must_wait_ = false;
   std::vector<Written> written_;
   PutQueue queue_;  ///< each put is newer than all writes to its table in written_
   /// The last get() from a plain table, unless a write has followed. A write of the same key often follows a get(), and

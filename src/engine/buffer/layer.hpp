@@ -65,7 +65,13 @@ class Layer {
   const Arena& arena() const noexcept { return arena_; }
   const KeyOrder& order(MDB_dbi dbi) const noexcept { return orders_[dbi]; }
 
+  /// The last commit that readers and flushes see.
+  Commit published() const noexcept { return published_.load(std::memory_order_acquire); }
+  /// The last commit that the next batch sees. Those after published() are pending.
   Commit committed() const noexcept { return committed_.load(std::memory_order_acquire); }
+  bool has_pending() const noexcept { return published() < committed(); }
+  /// Requires: the commits of an older layer are published.
+  void publish(Commit commit) noexcept { published_.store(commit, std::memory_order_release); }
   /// The number of sort keys, and how full the layer is, as of the last commit. A load of 1 or more means full.
   std::uint64_t committed_keys() const noexcept { return committed_keys_.load(std::memory_order_relaxed); }
   double committed_load() const noexcept { return committed_load_.load(std::memory_order_relaxed); }
@@ -73,6 +79,7 @@ class Layer {
   Commit stored() const noexcept { return stored_; }
   void set_stored(Commit commit) noexcept { stored_ = commit; }
   bool is_stored() const noexcept { return stored() == committed(); }
+  bool awaits_flush() const noexcept { return stored() < published(); }
   EmptyRanges& empty_ranges() const noexcept { return *empty_ranges_; }
 
   // ---- writing
@@ -91,6 +98,8 @@ class Layer {
   Change write(const LookupKey& lookup, bool removes, std::string_view value, std::string_view suffix = {});
   void count_growing() noexcept { ++growing_; }
   void commit() noexcept;
+  /// Takes back the last commit. Requires: it is pending, and its writes are undone.
+  void uncommit() noexcept { committed_.store(committed() - 1, std::memory_order_release); }
   double load() const noexcept;
   LayerSize size() const noexcept { return {sort_keys_, growing_, pair_bytes_}; }
 
@@ -106,7 +115,8 @@ class Layer {
   Slot* const slots_;
   const std::unique_ptr<EmptyRanges> empty_ranges_;
   std::array<KeyOrder, handles_max> orders_;
-  alignas(stripe_alignment) std::atomic<Commit> committed_ = 0;
+  alignas(stripe_alignment) std::atomic<Commit> published_ = 0;
+  std::atomic<Commit> committed_ = 0;
   std::atomic<Commit> stored_ = 0;
   std::atomic<std::uint64_t> committed_keys_ = 0;
   std::atomic<double> committed_load_ = 0;

@@ -25,6 +25,7 @@ class MergedCursor final : public PairCursor {
  public:
   MergedCursor(const View& view, MDB_dbi dbi, TableKind kind, std::unique_ptr<PairCursor> stored) noexcept
       : newest_(view.newest()),
+        is_of_batch_(view.is_of_batch),
         merged_steps_(view.merged_steps),
         dbi_(dbi),
         kind_(kind),
@@ -224,12 +225,12 @@ class MergedCursor final : public PairCursor {
   [[gnu::noinline]] void note_empty_range(const Passed& passed) const {
     const SortKey low = (changes_.is_forward() ? passed.first : passed.last)->sort_key();
     const SortKey high = (changes_.is_forward() ? passed.last : passed.first)->sort_key();
-    const bool is_of_batch = newest_.commit > newest_.layer->committed();
     EmptyRanges& empty_ranges = newest_.layer->empty_ranges();
-    is_of_batch ? empty_ranges.record(dbi_, low, high, newest_.commit) : empty_ranges.suggest(dbi_, low);
+    is_of_batch_ ? empty_ranges.record(dbi_, low, high, newest_.commit) : empty_ranges.suggest(dbi_, low);
   }
 
   const View::Part& newest_;
+  const bool is_of_batch_;
   std::atomic<std::uint64_t>* const merged_steps_;
   std::uint64_t steps_ = 0;  ///< that are not yet in merged_steps_
   const MDB_dbi dbi_;

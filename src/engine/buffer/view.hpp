@@ -23,6 +23,7 @@ struct View {
 
   std::array<Part, 2> parts;
   std::uint64_t generation = 0;  ///< changes with the layers
+  bool is_of_batch = false;      ///< the running batch reads its own writes through it
   /// Cursors add how often they had to merge a layer with LMDB; nullptr if that is of no interest.
   std::atomic<std::uint64_t>* merged_steps = nullptr;
 
@@ -40,8 +41,17 @@ struct View {
     };
     return ends(parts[active]) && ends(parts[sealed]);
   }
-  void see_newest_commit() noexcept {
+  /// The active layer is read first, so whoever sees one of its commits sees all of the sealed one.
+  void see_published() noexcept {
+    for (Part& part : parts) part.commit = part.layer ? part.layer->published() : 0;
+  }
+  /// Thread: apply.
+  void see_pending() noexcept {
     for (Part& part : parts) part.commit = part.layer ? part.layer->committed() : 0;
+  }
+  bool has_pending() const noexcept {
+    const auto has = [](const Part& part) { return part.layer && part.layer->has_pending(); };
+    return has(parts[active]) || has(parts[sealed]);
   }
   /// Returns the newest visible version, or nullptr if there is none and LMDB must be asked.
   const Version* find(const LookupKey& lookup) const noexcept {

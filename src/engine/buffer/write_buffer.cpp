@@ -10,13 +10,25 @@
 namespace flotilla::state::buffer {
 namespace {
 
-bool is_pending(const View::Part& part) noexcept {
+bool is_unstored(const View::Part& part) noexcept {
   return part.layer && !part.layer->is_stored();
 }
 
-std::uint64_t pending_bytes(const View::Part& part) noexcept {
-  if (!is_pending(part)) return 0;
-  return static_cast<std::uint64_t>(part.layer->committed_load() * static_cast<double>(part.layer->bytes()));
+bool has_unstored(const View::Part& part) noexcept {
+  return part.layer && part.layer->awaits_flush();
+}
+
+/// Whether the next flush frees this sealed layer.
+bool is_complete(const View::Part& sealed) noexcept {
+  return sealed.layer && !sealed.layer->has_pending();
+}
+
+std::uint64_t used_bytes(const Layer& layer) noexcept {
+  return static_cast<std::uint64_t>(layer.committed_load() * static_cast<double>(layer.bytes()));
+}
+
+std::uint64_t unflushed_bytes(const View::Part& part) noexcept {
+  return has_unstored(part) ? used_bytes(*part.layer) : 0;
 }
 
 }  // namespace
@@ -41,7 +53,7 @@ void WriteBuffer::change_layers(Change change) {
   const std::lock_guard lock(layers_mutex_);
   before = layers_;
   change(layers_.parts[View::active].layer, layers_.parts[View::sealed].layer);
-  if (!is_pending(layers_.parts[View::sealed])) layers_.parts[View::sealed] = {};
+  if (!is_unstored(layers_.parts[View::sealed])) layers_.parts[View::sealed] = {};
   generation_ = ++layers_.generation;
 }
 
@@ -55,9 +67,9 @@ void WriteBuffer::refresh(View& view) const {
 Usage WriteBuffer::usage() const {
   const std::lock_guard lock(layers_mutex_);
   const auto& [active, sealed] = layers_.parts;
-  return {.bytes = pending_bytes(active) + pending_bytes(sealed),
+  return {.bytes = unflushed_bytes(active) + unflushed_bytes(sealed),
           .load = active.layer ? active.layer->committed_load() : 0,
-          .has_sealed = sealed.layer != nullptr,
+          .has_sealed = is_complete(sealed),
           .flush_progress = progress_,
           .layer_bytes = active.layer ? active.layer->bytes() : 0,
           .is_automatic = limits_.automatic.has_value(),
@@ -72,40 +84,51 @@ int WriteBuffer::flush() {
 /// Requires: flush_mutex_.
 int WriteBuffer::store() {
   View view;
-  refresh(view);
-  view.see_newest_commit();
-  if (std::ranges::any_of(view.parts, is_pending)) {
-    if (const int code = store_view(backing_.env, backing_.reserved, view, progress_); code != 0) return code;
-    contents_bytes_ = backing_.contents_bytes();
-    for (const auto& [layer, commit] : view.parts) {
-      if (layer) layer->set_stored(commit);
+  // The last batches of the sealed layer may be published during the flush. A second one then frees that layer.
+  do {
+    refresh(view);
+    view.see_published();
+    if (std::ranges::any_of(view.parts, has_unstored)) {
+      if (const int code = store_view(backing_.env, backing_.reserved, view, progress_); code != 0) return code;
+      contents_bytes_ = backing_.contents_bytes();
+      for (const auto& [layer, commit] : view.parts) {
+        if (layer) layer->set_stored(commit);
+      }
+      free_stored_layer();
     }
-    change_layers([](const auto&, const auto&) {});  // drops the sealed layer
-  }
+  } while (is_complete(view.parts[View::sealed]) && has_unstored(view.parts[View::sealed]));
   progress_ = 1;
   View now;
   const std::lock_guard lock(room_mutex_);
   refresh(now);
-  if (std::ranges::none_of(now.parts, is_pending)) room_.release();
+  if (std::ranges::none_of(now.parts, is_unstored)) room_.release();
   return 0;
+}
+
+void WriteBuffer::free_stored_layer() {
+  change_layers([](const auto&, const auto&) {});
 }
 
 int WriteBuffer::drain() {
   const std::lock_guard lock(flush_mutex_);
-  if (View view; refresh(view), view.empty()) return 0;  // readers keep their views
+  View view;
+  refresh(view);
+  if (view.empty()) return 0;  // readers keep their views
+  if (view.has_pending()) return needs_confirmation;
   if (const int code = store(); code != 0) return code;
   change_layers([](auto& active, const auto&) { active = nullptr; });
   return 0;
 }
 
-bool WriteBuffer::resize() {
+bool WriteBuffer::resize(std::uint64_t bytes_max) {
   const std::uint64_t unit = limits_.automatic.value().unit_bytes;
   const std::uint64_t contents = usage().bytes > 0 ? contents_bytes_.load() : backing_.contents_bytes();
   // Two layers and a flush take about a sixth of the spare memory, and a small container gets no buffer.
   const std::uint64_t memory = limits_.automatic->spare_memory() + usage().bytes;
   const std::uint64_t affordable = (memory - std::min(memory, 64 * unit)) / 16;
   // A flush saves work if it has several changes for each page.
-  std::uint64_t bytes = std::min({std::max(contents / 4, 64 * unit), affordable, std::uint64_t{limits_.bytes}});
+  std::uint64_t bytes =
+      std::min({std::max(contents / 4, 64 * unit), affordable, std::uint64_t{limits_.bytes}, bytes_max});
   const std::lock_guard lock(room_mutex_);
   for (; bytes >= 4 * unit; bytes /= 2) {
     const LayerSize full{.sort_keys = bytes / 100, .growing = bytes / 100, .bytes = bytes};
@@ -118,6 +141,14 @@ bool WriteBuffer::resize() {
     return true;
   }
   return false;
+}
+
+// A layer is created for each burst of commands, so a small one is cheaper. Under load, each is larger than the last.
+void WriteBuffer::fit_to_load() {
+  const std::uint64_t least = std::min<std::uint64_t>(4 * limits_.automatic.value().unit_bytes, limits_.bytes);
+  const std::uint64_t wanted = 4 * std::exchange(needed_bytes_, 0);
+  if (wanted <= least || !resize(wanted)) layer_bytes_ = least;
+  is_retiring_ = false;
 }
 
 // Commands go on during each flush, but their layer is a quarter of the one before. So the flushes get shorter.
@@ -150,14 +181,17 @@ std::shared_ptr<Layer> WriteBuffer::make_layer() {
   }
 }
 
-int WriteBuffer::prepare(View& view) {
+int WriteBuffer::prepare(View& view, bool is_ahead) {
   refresh(view);
   if (const auto& active = view.parts[View::active].layer) {
     if (active->load() < 1) return 0;
-    if (const int code = view.parts[View::sealed].layer ? flush() : 0; code != 0) return code;
+    const View::Part& sealed = view.parts[View::sealed];
+    if (sealed.layer && !is_complete(sealed)) return needs_confirmation;
+    if (const int code = sealed.layer ? flush() : 0; code != 0) return code;
     seal();
     refresh(view);
   }
+  if (is_ahead && limits_.automatic) fit_to_load();
   const std::shared_ptr<Layer> layer = make_layer();
   if (layer && view.empty()) contents_bytes_ = backing_.contents_bytes();
   if (layer) change_layers([&layer](auto& active, const auto&) { active = layer; });
@@ -168,10 +202,11 @@ int WriteBuffer::prepare(View& view) {
 
 bool WriteBuffer::commit(const View& view) {
   const auto& [active, sealed] = view.parts;
-  const std::array sizes{is_pending(sealed) ? sealed.layer->size() : LayerSize(), active.layer->size()};
+  const std::array sizes{is_unstored(sealed) ? sealed.layer->size() : LayerSize(), active.layer->size()};
   const std::lock_guard lock(room_mutex_);
   if (!room_.reserve(flush_bytes_max(sizes, contents_bytes_, backing_.page_bytes))) return false;
   active.layer->commit();
+  needed_bytes_ = used_bytes(*active.layer);
   return true;
 }
 

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <atomic>
+#include <cerrno>
 #include <cstdint>
 #include <filesystem>
 #include <functional>
@@ -38,6 +39,8 @@ class WriteBuffer {
  public:
   /// Open read transactions keep old layers alive. While this many layers exist, batches run directly in LMDB.
   static constexpr std::size_t layers_max = 4;
+  /// The code of a step that has changed nothing, because it must wait until pending batches are published or dropped.
+  static constexpr int needs_confirmation = EINPROGRESS;
 
   WriteBuffer(Backing backing, const Limits& limits);
   ~WriteBuffer();
@@ -47,11 +50,11 @@ class WriteBuffer {
   // ---- any thread
 
   /// Gives the view the current layers. A reader calls refresh(), begins its LMDB transaction, and calls
-  /// View::see_newest_commit(). If is_current() is false after that, the layers have changed in between, and it starts
+  /// View::see_published(). If is_current() is false after that, the layers have changed in between, and it starts
   /// over.
   void refresh(View& view) const;
   bool is_current(const View& view) const noexcept { return view.generation == generation_.load(); }
-  /// Writes all committed batches to LMDB. After an error, the buffer still has them. It never waits for a command.
+  /// Writes all published batches to LMDB. After an error, the buffer still has them. It never waits for a command.
   [[nodiscard]] int flush();
   /// No flush runs while the result lives.
   [[nodiscard]] std::unique_lock<std::mutex> hold_flushes() { return std::unique_lock(flush_mutex_); }
@@ -63,18 +66,22 @@ class WriteBuffer {
   /// no batch is running.
   void seal();
   /// Provides an active layer that is not full, and refreshes the view. If no layer can be created, it drains the
-  /// buffer, and the view is empty.
-  [[nodiscard]] int prepare(View& view);
-  /// Makes the writes of a batch visible to readers. Returns false, and does nothing, if there is no space for their
+  /// buffer, and the view is empty. `is_ahead`: the batch will be pending, so it needs a layer whatever its writes are like.
+  [[nodiscard]] int prepare(View& view, bool is_ahead);
+  /// Ends a batch, which is then pending. Returns false, and does nothing, if there is no space for their
   /// flush.
   [[nodiscard]] bool commit(const View& view);
   /// Flushes and drops all layers, so that LMDB may be written directly.
   [[nodiscard]] int drain();
+  /// Drops the sealed layer if LMDB has all that is left of it.
+  void free_stored_layer();
+  /// A batch has not fitted into this layer.
+  void outgrew(const Layer& layer) noexcept { needed_bytes_ = layer.bytes(); }
 
   // ---- the apply thread, for an automatic buffer
 
   /// Sizes the next layers by the data, the memory and the disk. Returns false if there is no room for a useful one.
-  [[nodiscard]] bool resize();
+  [[nodiscard]] bool resize(std::uint64_t bytes_max = UINT64_MAX);
   /// Asks for flushes in the background. Returns true once so little is left that drain() holds up no command.
   [[nodiscard]] bool retire();
   /// Returns View::merged_steps since the last call.
@@ -82,13 +89,15 @@ class WriteBuffer {
 
  private:
   int store();
+  void fit_to_load();
   std::shared_ptr<Layer> make_layer();
   template <class Change>
   void change_layers(Change change);
 
   const Backing backing_;
   const Limits limits_;
-  std::size_t layer_bytes_;  // of the next layer; only for the apply thread
+  std::size_t layer_bytes_;         // of the next layer; only for the apply thread
+  std::uint64_t needed_bytes_ = 0;  // what the batches have needed of the last layer; only for the apply thread
   // A thread that needs several locks takes them in this order.
   std::mutex flush_mutex_;
   std::mutex room_mutex_;

@@ -1,14 +1,13 @@
-// Holds committed entries until they may be applied.
+// Passes the entries of the log on to the applier, and lets them gather while nobody waits for them.
 #pragma once
 
 #include <functional>
 #include <vector>
 
 #include "base/executor.hpp"
-#include "base/queue.hpp"
 #include "flotilla/options.hpp"
 #include "member/apply/applier.hpp"
-#include "raft/entry.hpp"
+#include "raft/core.hpp"
 
 namespace flotilla::member {
 
@@ -16,25 +15,19 @@ namespace flotilla::member {
 class ApplyQueue {
  public:
   /// `due` runs when entries that were held back have waited for Options::apply_interval.
-  ApplyQueue(Loop& loop, Applier& applier, const Options& options, std::function<void()> due)
-      : loop_(loop), applier_(applier), options_(options), due_(std::move(due)) {}
+  ApplyQueue(Loop& loop, const raft::Core& core, Applier& applier, const Options& options, std::function<void()> due)
+      : loop_(loop), core_(core), applier_(applier), options_(options), due_(std::move(due)) {}
 
-  void add(std::vector<raft::Entry> committed);
-  /// Passes on the entries up to `stable_index`, which this member's own log holds durably. Later entries must wait,
-  /// because a checkpoint may make the database durable at any time, and after a crash the log must reach at least as
-  /// far. Unless a caller `is_waiting`, entries may gather for Options::apply_interval, because a page
+  /// Passes on the entries up to `last`. Unless somebody `is_waiting`, they may gather for Options::apply_interval, because a page
   /// that many commands change is then written only once.
-  void pass_on(Index stable_index, bool is_waiting);
+  void pass_on(Index last, bool is_waiting);
   /// To be called at each tick. `reads` counts the read transactions since the start. A member `is_watched` if it leads
   /// or has a change feed. If it is not, and no read came lately, entries gather for longer while many of them arrive.
   void tick(std::uint64_t reads, bool is_watched);
   /// The last entry that the applier was given.
   Index passed_on() const { return passed_on_; }
-  /// Drops the entries up to `index`, because an installed snapshot includes them.
-  void drop_until(Index index);
-  /// Has the waiting entries applied before the member closes. An entry that is first applied after a restart has no
-  /// digest that could reveal a changed command.
-  void finish(Index stable_index);
+  /// The applier has no entry after this one.
+  void continue_after(Index index) { passed_on_ = index; }
   void stop();
 
  private:
@@ -42,12 +35,12 @@ class ApplyQueue {
   unsigned batches_to_gather(std::uint64_t count, Duration now) const;
 
   Loop& loop_;
+  const raft::Core& core_;
   Applier& applier_;
   const Options& options_;
   const std::function<void()> due_;
-  Queue<raft::Entry> entries_;
-  std::size_t bytes_ = 0;  ///< of the payloads of entries_
-  Index passed_on_;
+  std::vector<raft::Entry> entries_;  ///< kept for its memory
+  Index passed_on_ = core_.facts().applied_index;
   Duration passed_on_at_{};
   std::uint64_t reads_ = 0;
   Duration used_at_ = loop_.now();  ///< when the application last used the data of this member

@@ -1,274 +1,315 @@
 #include "member/apply/confirming.hpp"
 
 #include <algorithm>
-#include <chrono>
-#include <set>
 #include <utility>
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include "base/log_sink.hpp"
-#include "base/printable.hpp"
-#include "flotilla/detail/cause.hpp"
+#include "member/apply/obstacle.hpp"
 #include "raft/quorum.hpp"
-#include "state/values/run_notes.hpp"
+#include "state/earlier/rules.hpp"
+#include "state/earlier/sessions.hpp"
 
 namespace flotilla::member {
 namespace {
 
-/// The other members go on sending each vote at once for this long after a caller has waited, because more calls are likely.
-constexpr Duration waiting_memory = std::chrono::seconds(1);
-constexpr std::chrono::microseconds decision_shown_for = std::chrono::hours(1);
-constexpr std::size_t entries_kept = 4;
+agreement::Voter::Origin origin_of(const datadir::DataDir& data_dir) {
+  const state::Applied& applied = data_dir.store().applied();
+  const datadir::Inherited& inherited = data_dir.inherited();
+  return {.published = {applied.index, applied.digest},
+          .is_confirmed = inherited.is_confirmed,
+          .mark = inherited.mark,
+          .unsure_through = inherited.unsure_through};
+}
 
 }  // namespace
 
-Confirming::Confirming(const Context& context, Driver& driver, Agreement& agreement)
+Confirming::Confirming(const Context& context, Driver& driver, Applier& applier, const FencedMembers& fenced)
     : context_(context),
       driver_(driver),
-      agreement_(agreement),
-      decisions_(driver.core()),
-      tally_(context.platform.loop, driver.core(), context.data_dir.store().machine().votes(), decisions_,
-             context.options) {}
+      applier_(applier),
+      fenced_(fenced),
+      voter_(origin_of(context.data_dir)),
+      votes_(context, driver.core(), voter_),
+      records_(context, driver, [this](const state::RedoSegment& segment) { return take(segment); }),
+      differences_(context, driver.core()),
+      readable_from_(context.data_dir.inherited().readable_from) {
+  logged(driver.core().facts().applied_index.next(), driver.core().last_index());
+}
+
+// ---- the log
+
+void Confirming::logged(Index first, Index last) {
+  std::erase_if(waiting_, [&](const state::Decision& decision) { return decision.index >= first || last < first; });
+  const raft::Core& core = driver_.core();
+  for (Index index = std::max(first, core.facts().applied_index.next()); index <= last; ++index) {
+    auto decision = state::decision_in(core.unapplied_at(index));
+    if (decision && decision->fails_entries()) waiting_.push_back(std::move(*decision));
+  }
+}
+
+Index Confirming::first_undecided() const {
+  return waiting_.empty() ? Index() : std::ranges::min(waiting_, {}, &state::Decision::entry).entry;
+}
 
 std::vector<state::Decision> Confirming::committed(std::span<const raft::Entry> entries) {
-  auto found = decisions_.committed(entries);
-  for (const state::Decision& decision : found)
-    log_line(context_.options.log_sink, LogLevel::warning, "{}", describe(decision));
+  std::vector<state::Decision> found;
+  for (const raft::Entry& entry : entries) {
+    auto decision = state::decision_in(entry);
+    if (!decision) continue;
+    log_line(context_.options.log_sink, LogLevel::warning, "{}", describe(*decision));
+    if (decision->kind == state::Decision::Kind::abstain) unwanted_ = decision->entry;
+    found.push_back(std::move(*decision));
+  }
   return found;
 }
 
-void Confirming::connected(NodeId member) {
-  sender_.connected(member);
-  driver_.schedule();
+void Confirming::truncated(Index first) {
+  // After a snapshot, the voter may already be beyond the entries that the log has given up.
+  first = std::max({first, voter_.agreed().next(), voter_.standing().fixed_through.next()});
+  voter_.truncate(first);
+  rewind(first, {.truncated = first});
+  readable_from_ = std::min(readable_from_, std::max(first.previous(), Index{1}));
 }
 
-void Confirming::heard(NodeId member, const services::VoteReport& report) {
-  if (report.standing.decision > decisions_.epoch()) {
-    const Index applied = context_.data_dir.store().applied_index();  // read first, so that the row is not older
-    decisions_.update(context_.data_dir.store().machine().nodes()->decided.get());
-    if (report.standing.decision <= applied) decisions_.missed(report.standing.decision);
+Index Confirming::settled() const {
+  return std::min(driver_.core().facts().delivered_index, driver_.core().stable_index());
+}
+
+bool Confirming::is_only_voter() const {
+  const raft::Core& core = driver_.core();
+  const auto is_self = [self = core.id()](NodeId id) { return std::optional(id == self); };
+  return raft::quorum_vote(core.configuration(), is_self) == raft::VoteResult::won;
+}
+
+/// The applier knows which votes already follow the decision, and reports those again.
+void Confirming::follow(const state::Decision& decision) {
+  const Index first = std::max({decision.entry, voter_.agreed().next(), voter_.standing().fixed_through.next()});
+  if (std::ranges::contains(decision.skipped, voter_.standing().held, &state::EntryId::index)) voter_.stop_holding();
+  rewind(first, {.decision = decision});
+  voter_.follow_decision(decision.index);
+  failed_ = decision.skipped;
+  if (decision.kind == state::Decision::Kind::dispute)
+    differences_.failed(decision.index, decision.input.command, decision.skipped.size());
+}
+
+/// Gives up the votes from `first` on.
+void Confirming::rewind(Index first, Applier::Rewind rewind) {
+  if (first > std::max(voter_.agreed(), voter_.standing().fixed_through)) voter_.drop_from(first);
+  // An entry whose command is lacking is held again if the applier still gets there.
+  if (voter_.standing().crashed_build == 0) voter_.stop_holding();
+  votes_.resend_from(first);
+  is_blocked_ = false;
+  misreading_.reset();
+  applier_.rewind(std::move(rewind));
+}
+
+// ---- this member's votes
+
+void Confirming::voted(const Applier::Report& progress) {
+  const bool is_current = progress.rewinds == applier_.rewinds();
+  Index index = progress.first_vote;
+  for (const agreement::Vote& vote : progress.votes) {
+    if (!is_current && index > progress.applied.index) break;
+    if (index == voter_.own().last().next()) voter_.vote(vote);
+    ++index;
   }
-  tally_.heard(member, report);
+  if (!is_current) return;
+  is_blocked_ = progress.is_blocked;
+  misreading_.reset();
+  if (!progress.lacking) return;
+  const Index entry = voter_.own().last().next();
+  voter_.hold(entry, 0);
+  if (!lacks_command(entry)) misreading_ = progress.lacking;
+}
+
+bool Confirming::lacks_command(Index index) const {
+  const raft::Entry* const entry = unapplied_command(driver_.core(), index);
+  return entry != nullptr && state::earlier::find_command(context_.data_dir.store().commands(), *entry,
+                                                          state::command_name(entry->payload.view())) == nullptr;
+}
+
+std::optional<Error> Confirming::misreading() const {
+  const Index held = voter_.standing().held;
+  return held && held <= voter_.newest_confirmed() && !has_failed(held) ? misreading_ : std::nullopt;
+}
+
+void Confirming::hold(Index entry, std::uint64_t build) {
+  if (entry > std::max(voter_.own().last(), context_.data_dir.store().machine().recorded_through()))
+    voter_.hold(entry, build);
+}
+
+void Confirming::resume(const std::optional<DigestAt>& installed) {
+  is_paused_ = false;
+  if (installed) {
+    const agreement::Standing before = voter_.standing();
+    const bool is_confirmed = !state::earlier::may_be_unconfirmed(*context_.data_dir.store().machine().nodes());
+    // Votes that the majority has overruled were given to no earlier leader in a way that could count.
+    const Index given = before.is_void || voter_.is_wrong() ? voter_.own().last() : Index();
+    voter_.begin({.published = *installed,
+                  .is_confirmed = is_confirmed,
+                  .unsure_through = std::max(before.unsure_through, given)});
+    if (before.crashed_build != 0) hold(before.held, before.crashed_build);
+    votes_.resend_from(Index{1});
+  }
+  rewind(voter_.own().last().next(), {});
+}
+
+/// Returns false if these are not the records that this member needs.
+bool Confirming::take(const state::RedoSegment& segment) {
+  const raft::Core& core = driver_.core();
+  const Index first = voter_.agreed().next();
+  if (is_paused_ || core.has_ready() || !voter_.needs_records(is_blocked_)) return true;
+  std::vector<agreement::Vote> votes;
+  for (const state::RedoRecord& record : segment.from(first)) {
+    const Index index = first + votes.size();
+    // Only by running an entry does this program find out whether it would misread what that writes.
+    const bool is_held = index == voter_.standing().held && !misreading_;
+    if (index > settled() || (index > voter_.own().last() && !is_held && !lacks_command(index))) break;
+    if (!record.belongs_to(core.unapplied_at(index))) return false;
+    votes.push_back(record.vote());
+  }
+  if (votes.empty()) return !segment.from(first).empty();
+  const Index voted = voter_.own().last();
+  const auto replaced = voter_.take_records(votes);
+  if (!replaced || !*replaced) return replaced.has_value();
+  if (*replaced <= voted) outvoted(*replaced);
+  Applier::Rewind taken{.records = segment, .first_record = *replaced};
+  taken.records.records.resize(first - segment.first + votes.size());
+  rewind(*replaced, std::move(taken));
+  return true;
+}
+
+void Confirming::outvoted(Index entry) {
+  const raft::Entry* const command = unapplied_command(driver_.core(), entry);
+  // The confirmed vote may be for a failure whose decision has not arrived here yet.
+  const bool may_have_failed = std::max(voter_.standing().decision, voter_.agreed()) < voter_.confirmed_decision();
+  if (command == nullptr || may_have_failed ||
+      !differences_.outvoted(entry, state::command_name(command->payload.view())))
+    return;
+  outvoted_lines_.write(context_.platform.loop.now(), context_.options.log_sink, LogLevel::warning,
+                        "this member has computed something else than the majority for {}, so it takes the majority's "
+                        "writes. That command was edited without a new version, or is not deterministic",
+                        entry_name(driver_.core(), entry));
+}
+
+std::optional<Index> Confirming::needs_snapshot() const {
+  const bool lacks_records = voter_.needs_records(is_blocked_) && (records_.is_gone() || !voter_.is_proven());
+  if (!lacks_records) return std::nullopt;
+  const Index next = context_.data_dir.store().applied_index().next();
+  return voter_.may_install(next) ? std::max(next, voter_.differs()) : voter_.own().last();
+}
+
+// ---- other members
+
+void Confirming::connected(NodeId member) {
+  votes_.connected(member);
   driver_.schedule();
 }
 
-void Confirming::count() {
-  decisions_.update(context_.data_dir.store().machine().nodes()->decided.get());
-  tally_.count();
-  driver_.core().settle_configuration(tally_.settled_configuration());
+void Confirming::heard(NodeId member, const agreement::Report& report) {
+  votes_.heard(member, report);
+  driver_.schedule();
 }
 
-void Confirming::send(bool is_tick) {
-  const bool is_waiting = waited_at_ && context_.platform.loop.now() - *waited_at_ < waiting_memory;
-  if (context_.peers.consensus) sender_.send(*context_.peers.consensus, tally_, is_waiting, is_tick);
+void Confirming::heard(NodeId /*member*/, const agreement::Confirmation& confirmation) {
+  if (confirmation.term != driver_.core().term()) return;
+  voter_.learn(confirmation);
+  driver_.schedule();
 }
 
-void Confirming::end_turn(bool is_waiting) {
-  if (is_waiting && context_.data_dir.store().machine().votes().waits()) waited_at_ = context_.platform.loop.now();
-  count();
-  send(false);
+void Confirming::records_wanted(NodeId member, Index first) {
+  if (!driver_.core().configuration().contains(member)) return;
+  const bool is_sound = !voter_.standing().is_void && !voter_.is_wrong();
+  records_.serve(member, first,
+                 is_sound ? std::min(voter_.agreed(), context_.data_dir.store().applied_index()) : Index());
+}
+
+// ---- the leader
+
+bool Confirming::knows_decisions() const {
+  const raft::Core& core = driver_.core();
+  const bool is_in_force = own_decision_ < core.facts().term_start || own_decision_ <= voter_.standing().decision;
+  return core.role() == Role::leader && settled() >= core.facts().term_start && waiting_.empty() && is_in_force;
+}
+
+agreement::LeaderLog Confirming::leader_log() const {
+  const raft::Core& core = driver_.core();
+  return {.members = core.configuration(),
+          .term_start = core.facts().term_start,
+          .committed = core.commit_index(),
+          .decision = voter_.standing().decision,
+          .knows_decisions = knows_decisions()};
+}
+
+std::optional<agreement::Dispute> Confirming::dispute() const {
+  const agreement::Tally* const tally = votes_.tally();
+  if (tally == nullptr) return std::nullopt;
+  const raft::Core& core = driver_.core();
+  const auto answers = [&](NodeId id) {
+    if (id == core.id()) return !fenced_.contains(id);
+    const raft::Progress* const progress = core.progress(id);
+    return progress != nullptr && progress->silent_ticks < election_ticks(context_.options) && !fenced_.contains(id);
+  };
+  return tally->dispute(leader_log(), voter_.confirmed(), answers, unwanted_);
+}
+
+bool Confirming::has_failed(Index entry) const {
+  return std::ranges::contains(failed_, entry, &state::EntryId::index);
+}
+
+bool Confirming::have_agreed(const raft::Configuration& voters, Index entry) const {
+  return votes_.tally() != nullptr && voter_.confirmed().last() >= entry && votes_.tally()->have_agreed(voters, entry);
+}
+
+// ---- turns and ticks
+
+void Confirming::end_turn() {
+  const raft::Core& core = driver_.core();
+  voter_.enter(core.term());
+  for (; !waiting_.empty() && waiting_.front().index <= settled(); waiting_.erase(waiting_.begin()))
+    follow(waiting_.front());
+  votes_.report(std::exchange(is_tick_, false));
+  // Such a leader would spread a digest that the operator may have given up on another member.
+  if (core.role() == Role::leader && !voter_.standing().has_lost_data) votes_.confirm(leader_log());
+  if (is_paused_) return;
+  voter_.compare(settled());
+  // No leader confirms anything to a member that it has removed. Only a command can differ, so that entry needs no majority.
+  if (!core.configuration().contains(core.id()) && core.configuration_index() <= settled())
+    voter_.agree_alone(core.configuration_index());
+  if (const Index differs = voter_.differs(); voter_.confirmed().has(differs)) outvoted(differs);
+  const bool needs_records = voter_.is_proven() && voter_.needs_records(is_blocked_);
+  records_.want(needs_records && voter_.agreed() < settled() && !misreading() ? voter_.agreed().next() : Index());
+  context_.data_dir.store().set_readable_from(voter_.is_proven() ? readable_from_ : state::Store::never);
+}
+
+bool Confirming::is_stuck() const {
+  return unconfirmed_since_ && context_.platform.loop.now() - *unconfirmed_since_ >= context_.options.election_timeout;
 }
 
 void Confirming::tick() {
-  count();
-  send(true);
-  agreement_.confirmed(tally_.own().confirmed, tally_.own().voting.is_binding());
-  show_difference();
-  auto obstacle = find_obstacle();
+  const raft::Core& core = driver_.core();
+  is_tick_ = true;
+  voter_.forget_old_votes(votes_.needless_through());
+  differences_.tick();
+  const Index confirmed = voter_.newest_confirmed();
+  const bool waits = std::min(std::max(voter_.own().last(), voter_.standing().held), core.commit_index()) > confirmed;
+  if (std::exchange(seen_confirmed_, confirmed) != confirmed || !waits) unconfirmed_since_.reset();
+  if (waits && !unconfirmed_since_) unconfirmed_since_ = context_.platform.loop.now();
+  const bool is_held_up = is_stuck() && (core.leader_id() || voter_.standing().held);
+  auto obstacle = is_held_up ? std::optional(describe_obstacle(core, voter_, dispute())) : std::nullopt;
   if (obstacle && *obstacle == Errc::diverged && (!obstacle_ || obstacle_->message() != obstacle->message()))
     log_line(context_.options.log_sink, LogLevel::warning, "{}", obstacle->message());
   obstacle_ = std::move(obstacle);
 }
 
-/// Gives Agreement the digests of all members at this entry, as far as they are known.
-void Confirming::show_votes(Index index) {
-  const auto own = tally_.own().chain.digest_at(index);
-  if (!own) return;
-  agreement_.voted(driver_.core().id(), {index, *own});
-  for (const auto& [id, peer] : tally_.peers()) {
-    const auto digest = peer.shared >= index ? own : peer.votes.digest_at(index);
-    if (digest) agreement_.voted(id, {index, *digest});
-  }
-}
-
-/// Shows the very entry at which members part, and the newest one that they share, which says that a member is healed.
-void Confirming::show_difference() {
-  for (const auto& [id, peer] : tally_.peers()) {
-    if (peer.standing.is_void) continue;
-    show_votes(peer.differs ? peer.differs.previous() : peer.shared);
-    if (!peer.differs) continue;
-    show_votes(peer.differs);
-    if (entry_at(peer.differs) != nullptr) agreement_.name(peer.differs, name_of(peer.differs));
-  }
-}
-
-const raft::Entry* Confirming::entry_at(Index index) {
-  const raft::Core& core = driver_.core();
-  if (const auto known = entries_.find(index); known != entries_.end())
-    return known->second ? &*known->second : nullptr;
-  if (!index || index > std::min(core.commit_index(), core.stable_index())) return nullptr;
-  if (entries_.size() >= entries_kept) entries_.erase(entries_.begin());
-  entries_[index];
-  driver_.log_writer().read(index, core.term_at(index.previous()), 1, [this, index](LogWriter::Slice slice) {
-    if (const auto wanted = entries_.find(index); wanted != entries_.end())
-      wanted->second = slice.entries.empty() ? raft::Entry{.index = index} : std::move(slice.entries.front());
-  });
-  return nullptr;
-}
-
-std::string Confirming::name_of(Index entry) {
-  const raft::Entry* const found = entry_at(entry);
-  if (found == nullptr || found->type != raft::EntryType::command) return fmt::format("entry {}", entry.value);
-  return fmt::format("the command {} of entry {}", printable(state::command_name(found->payload.view())), entry.value);
-}
-
-std::vector<NodeId> Confirming::holders() const {
-  const raft::Core& core = driver_.core();
-  // A snapshot must include all that its receiver has applied, so a member that abstains may be unable to serve a majority.
-  const auto stays_behind = [&](NodeId id) {
-    const auto peer = tally_.peers().find(id);
-    const Index abstains = id == core.id()                ? tally_.abstains()
-                           : peer == tally_.peers().end() ? Index()
-                                                          : peer->second.standing.abstains;
-    const auto can_receive = [&](NodeId other) -> std::optional<bool> {
-      const auto receiver = tally_.peers().find(other);
-      if (other == core.id()) return tally_.own().chain.last() < abstains;
-      return receiver != tally_.peers().end() && receiver->second.votes.last() < abstains;
-    };
-    return abstains && raft::quorum_vote(core.configuration(), can_receive) != raft::VoteResult::won;
-  };
-  std::vector<NodeId> ids = core.configuration().ids();
-  std::erase_if(ids, [&](NodeId id) {
-    const raft::Progress* const progress = core.progress(id);
-    const bool is_silent = progress != nullptr && progress->silent_ticks >= election_ticks(context_.options);
-    return is_silent || !core.configuration().is_voter(id) || agreement_.is_fenced(id) || stays_behind(id);
-  });
-  std::stable_partition(ids.begin(), ids.end(), [&](NodeId id) { return id == core.id(); });
-  return ids;
-}
-
-bool Confirming::is_decidable(Index entry) const {
-  const auto answers_early = [](const raft::Entry& start) {
-    const auto session = state::decode_session(start.payload.view());
-    const auto notes = session ? state::RunNotes::in(session->shapes) : std::nullopt;
-    return !notes || !notes->waits;
-  };
-  const auto& newest = decisions_.newest();
-  const bool was_decidable = newest && newest->entry == entry && !newest->is_by_operator;
-  return !tally_.own().voting.some_early && (tally_.own().early_through < entry || was_decidable) &&
-         std::ranges::none_of(driver_.core().unapplied(raft::EntryType::session), answers_early);
-}
-
-std::optional<Error> Confirming::find_obstacle() {
-  const raft::Core& core = driver_.core();
-  const bool waits = context_.data_dir.store().machine().votes().waits();
-  if (tally_.overruled_at()) {
-    return Error(Errc::diverged,
-                 fmt::format("the other members have settled {} in another way than this one, which therefore waits "
-                             "for their data",
-                             name_of(tally_.overruled_at())),
-                 detail::Cause::dispute);
-  }
-  if (!tally_.abstains() && (!waits || !tally_.is_stuck() || tally_.standing().is_void)) return std::nullopt;
-  // A learner has only a copy of some voter's data, so it cannot tell where the voters part.
-  if (!tally_.abstains() && !core.configuration().is_voter(core.id())) {
-    if (!core.leader_id()) return std::nullopt;
-    return Error(Errc::timeout, "answers wait until a majority of the voters has confirmed the data of this member");
-  }
-  const Dispute dispute = tally_.dispute();
-  std::vector<std::string> unknown;
-  for (const NodeId id : core.configuration().ids()) {
-    if (core.configuration().is_voter(id) && !dispute.digests.contains(id) && !dispute.abstaining.contains(id))
-      unknown.push_back(agreement_.name_of(id));
-  }
-  const std::string missing = unknown.empty() ? "" : fmt::format(". It lacks the vote of {}", fmt::join(unknown, ", "));
-  if (const Index crashing = tally_.abstains()            ? tally_.abstains()
-                             : dispute.abstaining.empty() ? Index()
-                                                          : dispute.entry) {
-    const raft::Entry* const entry = entry_at(crashing);
-    const std::string advice =
-        entry == nullptr || is_decidable(crashing)
-            ? "The cluster goes on once a majority of the voters has run it, or has given up too" + missing
-            : fmt::format("A member may have answered it early. To make it fail nevertheless, run `flotilla skip {}`",
-                          state::to_text(state::id_of(*entry)));
-    return Error(Errc::diverged,
-                 fmt::format("{} has crashed or hung {}. {}", name_of(crashing),
-                             tally_.abstains() ? "this member, which does not run it again" : "other members", advice),
-                 detail::Cause::dispute);
-  }
-  Index parting;
-  for (const auto& [id, peer] : tally_.peers()) {
-    if (peer.differs && !peer.standing.is_void && core.configuration().is_voter(id))
-      parting = parting ? std::min(parting, peer.differs) : peer.differs;
-  }
-  if (!parting) {
-    if (!core.leader_id()) return std::nullopt;
-    return Error(Errc::timeout,
-                 fmt::format("answers wait, because no majority of the voters has applied entry {} yet{}",
-                             dispute.entry.value, missing));
-  }
-  const std::string why =
-      !is_decidable(parting) ? ". The leader may not decide, because a member without confirm_answers may have answered"
-      : unknown.empty()      ? ""
-                        : missing + ", which may have confirmed an answer. Start that voter if its data still exists";
-  return Error(
-      Errc::diverged,
-      fmt::format("answers wait, because the members have computed different writes for {}, and no majority "
-                  "agrees. That command was edited without a new version, or is not deterministic{}. As a last "
-                  "resort, `flotilla decide ADDRESS` keeps the data of one voter. Choose the one that was running "
-                  "when calls were last answered. A joining member has only a copy of the leader's data",
-                  name_of(parting), why),
-      detail::Cause::dispute);
-}
-
-std::string Confirming::describe(const state::Decision& decision) const {
-  const std::string& command = decision.input.command;
-  const std::string entry = command.empty()
-                                ? fmt::format("entry {}", decision.entry.value)
-                                : fmt::format("the command {} of entry {}", printable(command), decision.entry.value);
-  switch (decision.kind) {
-    case state::Decision::Kind::choose:
-      if (decision.is_by_operator)
-        return fmt::format("an operator has chosen the data of {}, after the members had computed different writes{}",
-                           agreement_.name_of(decision.member), command.empty() ? "" : " for " + printable(command));
-      return fmt::format(
-          "no majority has computed the same writes for {}, so the leader has chosen the data of {}. No answer was "
-          "taken back. That command was edited without a new version, is not deterministic, or crashes some members",
-          entry, agreement_.name_of(decision.member));
-    case state::Decision::Kind::reopen:
-      return fmt::format("no voter with the chosen data for {} answers, so the leader decides again", entry);
-    case state::Decision::Kind::fail: return fmt::format("{} has crashed or hung the members, so it has failed", entry);
-    case state::Decision::Kind::abstain: return fmt::format("an operator has asked the members to skip {}", entry);
-  }
-  return {};
-}
-
 void Confirming::report(Status& status) const {
-  status.confirms_answers = context_.options.confirm_answers;
-  status.confirmed_index = tally_.own().confirmed;
+  const state::Store& store = context_.data_dir.store();
+  status.confirmed_index = voter_.newest_confirmed();
   status.unconfirmed = obstacle_;
-  status.abstains = tally_.abstains() || tally_.overruled_at();
-  status.decision.clear();
-  const auto nodes = context_.data_dir.store().machine().nodes();
-  if (nodes->decided == nullptr) return;
-  const state::Decision& newest = nodes->decided->newest;
-  if (context_.platform.wall_clock() < newest.time + static_cast<std::uint64_t>(decision_shown_for.count()))
-    status.decision = describe(newest);
-  std::vector<std::uint64_t> builds;
-  for (const auto& [id, shapes] : nodes->shapes) {
-    const auto notes = state::RunNotes::in(shapes);
-    if (notes && driver_.core().configuration().is_voter(id)) builds.push_back(notes->build);
-  }
-  std::set<std::string> refused;
-  for (const state::CrashingInput& input : nodes->decided->inputs) {
-    if (input.has_crashed(builds)) refused.insert(printable(input.command));
-  }
-  if (refused.empty()) return;
-  status.decision +=
-      fmt::format("{}calls of '{}' with the arguments that crashed are refused until all voters run another build",
-                  status.decision.empty() ? "" : ", and ", fmt::join(refused, "' or '"));
+  status.abstains = (voter_.standing().held && voter_.standing().crashed_build != 0) || needs_snapshot();
+  differences_.report(status);
+  status.decision = describe_decided(*store.machine().nodes(), driver_.core().configuration(),
+                                     context_.platform.wall_clock(), !status.differing_commands.empty());
 }
 
 }  // namespace flotilla::member

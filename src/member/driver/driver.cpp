@@ -60,6 +60,8 @@ void Driver::turn() {
 void Driver::process(raft::Ready ready) {
   for (const raft::Message& message : ready.messages) events_.send(message);
   quorum_.add(core_, ready.entries, loop_.now());
+  if (ready.log_restart) events_.logged(ready.log_restart->index.next(), ready.log_restart->index);
+  if (!ready.entries.empty()) events_.logged(ready.entries.front().index, ready.entries.back().index);
   write(ready);
   for (const raft::LogRead& wanted : ready.log_reads) read_log(wanted);
   events_.ready(std::move(ready));

@@ -42,6 +42,8 @@ class Driver {
     /// Begins a turn, and gives the core everything that has arrived. Returns false if this member has stopped.
     std::function<bool()> begin;
     std::function<void(const raft::Message&)> send;
+    /// The log gets the entries from `first` to `last`, and loses all that it had from `first` on.
+    std::function<void(Index first, Index last)> logged = [](Index, Index) {};
     /// Handles everything in a Ready except its messages and writes.
     std::function<void(raft::Ready)> ready;
     std::function<void()> end;  ///< ends the turn

@@ -27,8 +27,8 @@ Faults::Faults(const Context& context, Parts parts, std::function<void(const Err
       healing_({.loop = context.platform.loop,
                 .bulk = context.platform.bulk,
                 .driver = driver_,
-                .agreement = parts.applying.agreement(),
-                .tally = parts.applying.tally(),
+                .fenced = parts.applying.fenced(),
+                .confirming = parts.applying.confirming(),
                 .applier = parts.applying.applier(),
                 .compaction = parts.storage.compaction(),
                 .leadership = parts.leadership,
@@ -36,15 +36,17 @@ Faults::Faults(const Context& context, Parts parts, std::function<void(const Err
                 .store = context.data_dir.store(),
                 .peers = context.peers},
                context.options),
-      skipping_(context, driver_, parts.applying, parts.storage.compaction()) {}
+      skipping_(context, driver_, parts.applying) {}
 
 void Faults::start() {
-  if (const auto& why = context_.data_dir.needs_copy()) healing_.begin(*why, driver_.core().commit_index());
-  parts_.applying.tally().set_wrong(context_.data_dir.was_outvoted());
-  parts_.applying.tally().set_lost_data(context_.data_dir.needs_copy().has_value());
+  if (const auto& why = context_.data_dir.needs_copy()) {
+    healing_.begin(*why, context_.data_dir.inherited().mark.index);
+    parts_.applying.confirming().make_void(!context_.data_dir.store().disk().damage() &&
+                                           !context_.data_dir.was_outvoted());
+  }
   // No link is up yet, so the other members learn of the fence as soon as they connect.
   if (context_.peers.consensus) context_.peers.consensus->tell_condition(std::nullopt, healing_.reason().has_value());
-  parts_.reporting.announcer().diverged(diverged());
+  parts_.reporting.announcer().diverged(healing_.trouble());
   if (context_.data_dir.program().pass().is_pending) driver_.core().set_reluctant(true);
   verify_rows(context_, [this](const Result<void>& fits) { verified(fits); });
 }
@@ -99,6 +101,8 @@ void Faults::begin_turn() {
 }
 
 void Faults::end_turn() {
+  const Differences& differences = parts_.applying.confirming().differences();
+  parts_.reporting.announcer().differed(differences.news(), differences.newest());
   // A removed leader stops only after it has transferred its leadership and sent all messages about that.
   if (!removed_ || driver_.core().role() == Role::leader) return;
   parts_.requests.advance_changes();
@@ -114,19 +118,15 @@ void Faults::tick() {
   space_watch_.tick();
   services::Consensus* const consensus = context_.peers.consensus;
   if (consensus) consensus->tell_condition(parts_.storage.space().refusal(), healing_.reason().has_value());
-  parts_.reporting.announcer().diverged(diverged());
+  parts_.reporting.announcer().diverged(healing_.trouble());
 }
 
 void Faults::check_files() {
   if (const auto& gone = parts_.storage.space().directory_gone()) fail_stop(*gone);
 }
 
-std::optional<Error> Faults::diverged() const {
-  return healing_.trouble() ? healing_.trouble() : parts_.applying.agreement().differences();
-}
-
 void Faults::report(Status& status) const {
-  status.diverged = diverged();
+  status.diverged = healing_.trouble();
   status.fenced = healing_.reason().has_value();
 }
 
@@ -165,18 +165,19 @@ void Faults::full(Space::Writer writer, const std::optional<Error>& why) {
   if (!has_stopped()) space_watch_.full(writer, why);
 }
 
-/// If this program lacks a command of the log, the other voters have it, because the leader checked that before it
-/// appended the entry. So this member can get past the entry with a copy of their database.
+/// If the records of other members do not fit this database, a copy of theirs repairs it.
 void Faults::cannot_apply(const Error& error) {
   const raft::Core& core = driver_.core();
-  if (error != Errc::unknown_command) return fail_stop(error);
-  if (!core.configuration().has_other_voters(core.id())) return fail_stop(datadir::start_old_program(error));
-  if (!has_stopped() && !healing_.reason()) healing_.begin(error, core.commit_index());
+  if (error != Errc::diverged || !core.configuration().has_other_voters(core.id())) return fail_stop(error);
+  if (!has_stopped() && !healing_.reason()) healing_.begin(error, parts_.applying.confirming().voter().agreed(), true);
 }
 
 void Faults::check_applied(const Applier::Report& progress) {
   removed_ = removed_ || context_.data_dir.store().was_removed(driver_.core().id());
-  for (const Result<Bytes>& outcome : progress.session_outcomes) {
+  // Another voter could supply the record of an entry whose command this program lacks.
+  if (progress.lacking && !driver_.core().configuration().has_other_voters(driver_.core().id()))
+    return fail_stop(datadir::start_old_program(*progress.lacking));
+  for (const Result<Bytes>& outcome : progress.ended.session_outcomes) {
     if (outcome) {
       parts_.requests.session_registered();
       parts_.reporting.readiness().session_registered();

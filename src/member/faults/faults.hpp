@@ -56,14 +56,13 @@ class Faults {
   /// Stops this member if the cluster has refused its session, and notes whether it was removed. This is called after
   /// entries were applied or a snapshot was installed.
   void check_applied(const Applier::Report& progress);
-  void installed(const Applier::Report& progress) { healing_.end({progress.applied_index, progress.digest}); }
+  void installed(const Applier::Report& progress) { healing_.end(progress.applied); }
   void decided(const state::Decision& decision) { skipping_.decided(decision); }
   void removed(const Error& why);
   void rolled_back(const Error& why);
 
  private:
   bool has_stopped() const { return driver_.has_stopped(); }
-  std::optional<Error> diverged() const;
   void verified(const Result<void>& fits);
   void check_runs();
   void save_lost_files_soon();

@@ -1,5 +1,5 @@
-// Takes this member out of service while its database is wrong, or while its program lacks a command of the log.
-// Replaces the database with a copy from the leader (docs/design.md, "Agreement"). The log and the core go on.
+// Takes this member out of service while its database is damaged or wrong. Replaces the database with a copy from the leader
+// then, and also if the records that it needs are gone (docs/design.md, "Agreement"). The log and the core go on.
 #pragma once
 
 #include <memory>
@@ -8,9 +8,9 @@
 
 #include "base/executor.hpp"
 #include "flotilla/options.hpp"
-#include "member/apply/agreement.hpp"
 #include "member/apply/applier.hpp"
-#include "member/apply/tally.hpp"
+#include "member/apply/confirming.hpp"
+#include "member/apply/fenced_members.hpp"
 #include "member/driver/driver.hpp"
 #include "member/leader/leadership.hpp"
 #include "member/storage/compaction.hpp"
@@ -26,8 +26,8 @@ class Healing {
     Loop& loop;
     Executor& bulk;
     Driver& driver;
-    Agreement& agreement;
-    Tally& tally;
+    FencedMembers& fenced;
+    Confirming& confirming;
     Applier& applier;
     Compaction& compaction;
     Leadership& leadership;
@@ -57,8 +57,8 @@ class Healing {
   /// Begins healing because the database is damaged, if there is another voter. If all voters are damaged, none serves
   /// any more, because a command that reads a wrong value would spread it.
   void replace_damaged(const Error& damage);
-  /// Verifies the checksums once for each difference that no majority decides. They may show that this member is wrong.
-  void verify_if_contested();
+  /// Verifies the checksums after this member has differed from others, because a damaged value may be the cause.
+  void verify_after_difference();
   void replace_database();
   void transfer_leadership();
 
@@ -68,11 +68,15 @@ class Healing {
   Index at_least_;
   Duration ask_at_{};
   std::optional<Duration> asked_at_;
+  Index confirmed_;          ///< as of the last tick
+  Duration confirmed_at_{};  ///< when the cluster last waited for no vote
   Duration transferred_at_{};
   std::optional<Duration> healed_at_;
   Duration pause_{};  ///< before the first request of this healing
   std::optional<Error> damage_;
   std::shared_ptr<const bool> verification_;  ///< releasing it cancels the verification
+  std::uint64_t verified_differences_ = 0;
+  Duration verify_at_{};
 };
 
 }  // namespace flotilla::member

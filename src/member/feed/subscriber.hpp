@@ -53,7 +53,6 @@ class Subscriber {
   const Subscribe wanted;
   Index position;                       ///< it has heard of the changes up to here
   std::atomic<bool> needs_view = true;  ///< the changes after `position` are not known
-  std::uint64_t views_before = 0;       ///< so many views were held before it began, and these may be too old
   /// The changes that it has to hear of, as a list in Subscriptions::copies_. Positions count from 1; 0 means none.
   std::uint32_t first_copy = 0, last_copy = 0;
   Subscriber* next_with_prefix = nullptr;  ///< see SubscriberIndex

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/assert.hpp"
-#include "state/apply/own_votes.hpp"
 
 namespace flotilla::member {
 namespace {
@@ -24,8 +23,6 @@ bool concerns(const Subscribe& wanted, const Event& event) {
 }
 
 constexpr auto retry_after = std::chrono::milliseconds(100);
-/// A held view keeps LMDB from reusing pages, so it is replaced if nothing is released for this long.
-constexpr auto view_stall_max = std::chrono::seconds(1);
 constexpr std::size_t sweep_min = 64;
 /// Subscribers are told at the end of an entry if this many copies of events wait for them.
 constexpr std::size_t copies_wanted = 1u << 16;
@@ -100,7 +97,6 @@ std::shared_ptr<detail::Subscriber> Subscriptions::add(Subscribe wanted, FeedHan
 void Subscriptions::stop() {
   feed_.post([this] {
     stopped_ = true;
-    held_.reset();
     for (const auto& subscriber : all_) subscriber->end();
   });
 }
@@ -116,14 +112,12 @@ void Subscriptions::dispatch() {
   scheduled_ = false;
   if (std::all_of(all_.begin(), all_.end(), [](const auto& subscriber) { return subscriber->ended(); })) {
     any_ = false;  // until admit(), commands need not wake this thread
-    held_.reset();
     return remove_ended();
   }
   const state::Feed::Slice news = store_.feed().after(position_);
   if (!news.complete || news.databases != databases_) {
     for (const auto& subscriber : all_) subscriber->needs_view = true;
     views_due_ = true;
-    held_.reset();  // the changes after it may not be known either
   }
   check_ahead(news);
   // Copies are faster than a search for each subscriber, but their memory must not grow with the number of subscribers.
@@ -148,30 +142,9 @@ void Subscriptions::dispatch() {
 }
 
 void Subscriptions::show_views() {
-  const std::optional<HeldView> released = take_released_view();
   for (std::size_t i = 0; i < all_.size(); ++i) {
-    Subscriber& subscriber = *all_[i];
-    if (!subscriber.needs_view) continue;
-    const bool fits = released && !released->txn.error() && released->number > subscriber.views_before &&
-                      released->txn.index() >= subscriber.position;
-    fits ? show_held(subscriber, released->txn) : show(subscriber);
+    if (all_[i]->needs_view) show(*all_[i]);
   }
-  if (!views_due_) held_.reset();
-}
-
-/// A view also waits until the other subscribers have heard of its changes, so that none of them is behind a new one.
-bool Subscriptions::may_show(const ReadTxn& view) const {
-  const state::OwnVotes& votes = store_.machine().votes();
-  return !votes.waits() || (view.index() <= position_ &&
-                            votes.judge({view.index(), view.digest()}) == state::OwnVotes::Verdict::released);
-}
-
-std::optional<Subscriptions::HeldView> Subscriptions::take_released_view() {
-  if (!held_) return std::nullopt;
-  if (held_->txn.index() <= position_ && may_show(held_->txn)) return std::exchange(held_, std::nullopt);
-  if (std::exchange(held_->position, position_) < position_) held_->advanced_at = loop_.now();
-  if (held_->txn.index() <= position_ || loop_.now() - held_->advanced_at > view_stall_max) held_.reset();
-  return std::nullopt;
 }
 
 /// Tells the subscribers what sort() has found for them, up to the entry `through`.
@@ -207,7 +180,6 @@ void Subscriptions::admit(std::shared_ptr<Subscriber> subscriber) {
     databases_ = now.databases;
   }
   Subscriber& added = *subscriber;
-  added.views_before = views_held_;
   all_.push_back(std::move(subscriber));
   index_.add(added);
   if (added.wanted.from) return catch_up(all_.back());
@@ -308,20 +280,16 @@ void Subscriptions::tell(Subscriber& subscriber, News news) {
   if (subscriber.needs_view) views_due_ = true;
 }
 
-/// Shows the subscriber the newest state, or makes it wait if that is not released.
+/// Shows the subscriber the newest state, or makes it wait while this member cannot be read.
 void Subscriptions::show(Subscriber& subscriber) {
   if (subscriber.ended()) return;
-  if (held_) return show_later(subscriber);
+  if (store_.unreadable()) return show_later(subscriber);
   auto view = store_.read();
   if (view && view->index() < subscriber.position) {
     // It comes from a member that is ahead of this one, and must not hear the same changes again.
     subscriber.needs_view = true;
     views_due_ = true;
     return;
-  }
-  if (view && !may_show(*view)) {
-    held_ = HeldView{std::move(*view), ++views_held_, position_, loop_.now()};
-    return show_later(subscriber);
   }
   if (view) subscriber.position = view->index();
   const FeedPosition position{cluster_id_(), subscriber.position, view ? view->digest() : 0};
@@ -330,16 +298,6 @@ void Subscriptions::show(Subscriber& subscriber) {
   if (told || subscriber.ended()) return;
   // The database is fenced, the system is short of something, or the handler threw.
   show_later(subscriber);
-}
-
-/// Shows the subscriber an earlier state, and then tells it what has been released since.
-void Subscriptions::show_held(Subscriber& subscriber, const ReadTxn& view) {
-  const state::Feed::Slice missed = store_.feed().after(view.index());
-  if (!missed.has({view.index(), view.digest()})) return show(subscriber);
-  subscriber.position = view.index();
-  const FeedPosition position{cluster_id_(), view.index(), view.digest()};
-  const bool told = subscriber.tell({.position = position, .view = &view, .events = {}}, log_sink_);
-  told ? tell_missed(subscriber, missed) : show_later(subscriber);
 }
 
 void Subscriptions::show_later(Subscriber& subscriber) {

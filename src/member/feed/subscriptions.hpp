@@ -7,7 +7,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <optional>
 #include <vector>
 
 #include "base/executor.hpp"
@@ -48,14 +47,6 @@ class Subscriptions {
     std::uint32_t next = 0;  ///< for the same subscriber; see Subscriber::first_copy
   };
 
-  /// A view that is not released yet. While commands keep coming, the newest state never is, so subscribers wait for this one.
-  struct HeldView {
-    ReadTxn txn;
-    std::uint64_t number = 0;  ///< see Subscriber::views_before
-    Index position;            ///< of dispatch(), when it last advanced
-    Duration advanced_at{};
-  };
-
   void schedule();
   void dispatch();
   void tell_changed(const state::Feed::Slice& news, Index through);
@@ -70,10 +61,7 @@ class Subscriptions {
   News news_at(const state::Feed::Slice& slice, Index through) const;
   void tell(Subscriber& subscriber, News news);
   void show_views();
-  bool may_show(const ReadTxn& view) const;
-  std::optional<HeldView> take_released_view();
   void show(Subscriber& subscriber);
-  void show_held(Subscriber& subscriber, const ReadTxn& view);
   void show_later(Subscriber& subscriber);
 
   Loop& loop_;
@@ -102,9 +90,7 @@ class Subscriptions {
   bool views_due_ = false;  ///< some `needs_view` is set
   Index position_;          ///< dispatch() has passed on the changes up to here
   const std::shared_ptr<detail::Dispatched> dispatched_ = std::make_shared<detail::Dispatched>();
-  std::uint64_t databases_ = 0;   ///< see state::Feed::Slice
-  std::optional<HeldView> held_;  ///< only while `views_due_` is set
-  std::uint64_t views_held_ = 0;  ///< since the start
+  std::uint64_t databases_ = 0;  ///< see state::Feed::Slice
 };
 
 }  // namespace flotilla::member

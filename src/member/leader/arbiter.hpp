@@ -1,8 +1,5 @@
-// Appends the decisions that get a cluster past an entry for which no majority has computed the same (docs/design.md,
-// "Decisions").
+// Appends the decisions that get a cluster past an entry on which no majority can agree (docs/design.md, "Decisions").
 #pragma once
-
-#include <optional>
 
 #include "base/executor.hpp"
 #include "member/apply/confirming.hpp"
@@ -23,24 +20,20 @@ class Arbiter {
   };
   Arbiter(Parts parts, const Options& options) : parts_(parts), options_(options) {}
 
-  /// Decides what can be decided without taking back an answer.
+  /// Makes a disputed entry fail, if that takes back no answer.
   void tick();
-  /// Carries out an operator's `decide` or `skip`.
-  services::ChangeAnswer carry_out(const services::Change& change);
+  /// Asks the members not to run this entry, and lets it fail if they then conflict.
+  services::ChangeAnswer skip(const state::EntryId& id);
 
  private:
-  bool knows_all_decisions() const;
-  bool has_only_data_left() const;
-  std::optional<state::Decision> reopening(const state::Decision& open) const;
-  std::optional<state::Decision> settling(const Dispute& dispute, const Ruling& ruling);
-  void fail_with_equal_calls(const raft::Entry& entry, state::Decision& decision) const;
-  Result<state::Decision> keep_data_of(NodeId member);
-  Result<state::Decision> skip(const state::EntryId& id);
+  state::Decision failure_of(const raft::Entry& entry, const agreement::Dispute& dispute) const;
+  Result<state::Decision> request_to_skip(const state::EntryId& id) const;
   Result<raft::Core::Position> append(const state::Decision& decision);
 
   const Parts parts_;
   const Options& options_;
-  std::optional<Duration> due_at_;  ///< a decision that may yet become needless waits until then
+  Index disputed_;     ///< as of the last tick
+  Duration due_at_{};  ///< a decision that may yet become needless waits until then
 };
 
 }  // namespace flotilla::member

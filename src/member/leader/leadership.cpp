@@ -67,7 +67,7 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, const SharedBytes&
   if (auto split = parts_.second_cluster.refusal(); split && parts_.driver.core().role() == Role::leader)
     return fail(std::move(*split));
   // The caller tries again until its deadline, and then knows that its call had no effect. The log stays short meanwhile.
-  if (parts_.tally.is_stuck() && !parts_.tally.own().voting.some_early)
+  if (parts_.confirming.is_stuck() || gate_.pauses_commands())
     return fail(Errc::proposal_dropped, "the command waits until a majority has confirmed the earlier ones");
   if (auto retired = retire_indexes(); !retired) return fail(retired.error());
   if (migration_.is_on() && !is_schema_command(state::command_name(entry.view()))) {
@@ -178,18 +178,16 @@ void Leadership::transfer_to_next(const std::function<bool(NodeId)>& is_suitable
 ChangeAnswer Leadership::carry_out(const Change& change) {
   FLOTILLA_ASSERT_ON(parts_.loop);
   parts_.driver.schedule();
-  if (change.is_decision()) return parts_.arbiter.carry_out(change);
+  if (change.kind == Change::Kind::skip) return parts_.arbiter.skip(change.entry);
   using enum Change::Kind;
   const bool may_remove = change.kind == remove || change.kind == replace || change.kind == configure;
-  const bool is_target_chosen = parts_.tally.has_open_choice() && parts_.tally.is_chosen(change.to);
   const ChangeAnswer answer = member::carry_out(change, {.core = parts_.driver.core(),
                                                          .store = parts_.store,
                                                          .applied_index = parts_.store.applied_index(),
                                                          .own_address = advertised_,
                                                          .time = parts_.timekeeper.log_time(),
                                                          .patience_ticks = election_ticks(options_),
-                                                         .agreement = &parts_.agreement,
-                                                         .is_target_chosen = is_target_chosen,
+                                                         .fenced = &parts_.fenced,
                                                          .asked_ticks = asked_ticks_.value_or(0),
                                                          .asked_index = asked_index_,
                                                          .transfers = &transfers_,
@@ -256,7 +254,7 @@ void Leadership::tick() {
   // The caller may have given up, and the next one must not rely on old answers.
   const auto patience = (3 * options_.election_timeout + std::chrono::seconds(1)) / tick_interval(options_);
   if (asked_ticks_ && (core.role() != Role::leader || ++*asked_ticks_ > patience)) asked_ticks_.reset();
-  if (auto wanted = upkeep(core, parts_.store, advertised_, &parts_.agreement, election_ticks(options_))) {
+  if (auto wanted = upkeep(core, parts_.store, advertised_, &parts_.fenced, election_ticks(options_))) {
     static_cast<void>(core.propose_configuration(std::move(*wanted), parts_.timekeeper.log_time()));
   }
   sweep();

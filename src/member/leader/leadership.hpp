@@ -12,7 +12,7 @@
 
 #include "base/executor.hpp"
 #include "flotilla/options.hpp"
-#include "member/apply/agreement.hpp"
+#include "member/apply/fenced_members.hpp"
 #include "member/cluster/second_cluster.hpp"
 #include "member/driver/driver.hpp"
 #include "member/leader/arbiter.hpp"
@@ -21,6 +21,7 @@
 #include "member/leader/membership.hpp"
 #include "member/leader/silent_voters.hpp"
 #include "member/leader/timekeeper.hpp"
+#include "member/leader/voter_gate.hpp"
 #include "member/storage/space.hpp"
 #include "services/forwarding.hpp"
 #include "state/store.hpp"
@@ -37,8 +38,8 @@ class Leadership {
     const state::Program& program;
     Space& space;
     Timekeeper& timekeeper;
-    const Agreement& agreement;
-    const Tally& tally;
+    const FencedMembers& fenced;
+    const Confirming& confirming;
     Arbiter& arbiter;
     const SecondCluster& second_cluster;
     std::function<bool(std::size_t command_bytes)> find_larger_map;  ///< see Placement
@@ -48,7 +49,9 @@ class Leadership {
       : parts_(std::move(parts)),
         options_(options),
         advertised_(advertised),
-        command_sets_(parts_.program.command_labels(), parts_.program.command_shapes()) {}
+        command_sets_(parts_.program.command_labels(), parts_.program.command_shapes()) {
+    parts_.driver.core().guard_voters([this](const raft::Configuration& wanted) { return gate_.allows(wanted); });
+  }
 
   /// Prepares admit() for calls of this process, and returns the log time for their entries.
   std::uint64_t begin_appending();
@@ -93,6 +96,7 @@ class Leadership {
   Term term_;                  ///< the last one in which this member has used command_sets_ as the leader
   state::TableParts retired_;  ///< the indexes that it has taken out of use in that term
   AutoMigration migration_{parts_.store, parts_.program, options_};
+  VoterGate gate_{parts_.loop, parts_.driver.core(), parts_.confirming, options_};
   SilentVoters silent_voters_;
   Transfers transfers_;
   std::optional<unsigned> asked_ticks_;  ///< see LeaderView

@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "flotilla/detail/cause.hpp"
-#include "member/apply/agreement.hpp"
+#include "member/apply/fenced_members.hpp"
 #include "member/leader/command_sets.hpp"
 #include "member/storage/space.hpp"
 #include "net/wire/address.hpp"
@@ -94,7 +94,6 @@ std::vector<MemberInfo> goal_of(const Change& change, std::vector<MemberInfo> me
       break;
     case Kind::configure: return change.members;
     case Kind::transfer:
-    case Kind::decide:
     case Kind::skip: break;
   }
   return members;
@@ -203,7 +202,7 @@ Preparation prepare(const std::vector<MemberInfo>& goal, const LeaderView& view)
       preparation.waits_for = how_far_behind(view, line.id);
     } else if (auto lacks = lacks_commands(line.id, core.configuration(), *view.store.machine().nodes())) {
       preparation.waits_for = std::move(*lacks);
-    } else if (view.agreement != nullptr && view.agreement->needs_repair(line.id)) {
+    } else if (view.fenced != nullptr && view.fenced->contains(line.id)) {
       preparation.waits_for = name_of(line.id) + " has other data than the voters, and must be repaired first";
     }
     const bool joining = now != nullptr && now->joining;
@@ -271,7 +270,7 @@ ChangeAnswer transfer_leadership(const Change& change, const LeaderView& view) {
   raft::Core& core = view.core;
   if (change.to ? core.id() == change.to : core.id() != change.id) return {Verdict::done, {}, Error(Errc::overloaded)};
   const auto rank = [&](NodeId id) {
-    const bool is_fenced = view.agreement != nullptr && view.agreement->needs_repair(id);
+    const bool is_fenced = view.fenced != nullptr && view.fenced->contains(id);
     return std::tuple(!is_fenced, view.space == nullptr || !view.space->shortage_of(id), core.match_index(id));
   };
   NodeId best;
@@ -280,7 +279,7 @@ ChangeAnswer transfer_leadership(const Change& change, const LeaderView& view) {
     if (!line.voter || line.id == core.id() || (change.to && line.id != change.to)) continue;
     others = true;
     if (!heard_of(core, line, view.patience_ticks) || is_still_behind(view, line.id)) continue;
-    if (view.agreement != nullptr && view.agreement->differs(line.id) && !view.is_target_chosen) continue;
+    if (change.to && view.fenced != nullptr && view.fenced->contains(line.id)) continue;
     if (!best || rank(line.id) > rank(best)) best = line.id;
   }
   if (!others) return refused(change.to ? name_of(change.to) + " is not a voter" : "there is no other voter");
@@ -320,7 +319,7 @@ ChangeAnswer carry_out(const Change& change, const LeaderView& view) {
   if (auto reason = refuse(change, now.members, view.store)) return refused(std::move(*reason));
   std::vector<MemberInfo> goal = goal_of(change, now.members);
   const auto has_right_data = [&](const MemberInfo& one) {
-    return one.voter && (view.agreement == nullptr || !view.agreement->needs_repair(one.id));
+    return one.voter && (view.fenced == nullptr || !view.fenced->contains(one.id));
   };
   if (std::ranges::none_of(goal, has_right_data)) return later("all wanted voters wait for a repair of their data");
   Preparation preparation = prepare(goal, view);
@@ -335,7 +334,7 @@ ChangeAnswer carry_out(const Change& change, const LeaderView& view) {
 }
 
 std::optional<raft::Configuration> upkeep(const raft::Core& core, const state::Store& store, const Address& own_address,
-                                          const Agreement* agreement, unsigned patience_ticks) {
+                                          const FencedMembers* fenced, unsigned patience_ticks) {
   const raft::Configuration& now = core.configuration();
   if (core.role() != Role::leader || now.joint()) return std::nullopt;
   const MemberInfo* self = now.find(core.id());
@@ -352,7 +351,7 @@ std::optional<raft::Configuration> upkeep(const raft::Core& core, const state::S
     }
     if (!line.joining || !core.caught_up(line.id)) continue;
     if (lacks_commands(line.id, now, *store.machine().nodes())) continue;
-    if (agreement != nullptr && agreement->needs_repair(line.id)) continue;
+    if (fenced != nullptr && fenced->contains(line.id)) continue;
     raft::Configuration wanted = now;
     put(wanted.members, {line.id, line.address, true});
     std::erase_if(wanted.members,

@@ -18,7 +18,7 @@ namespace flotilla::member {
 
 using services::Change;
 using services::ChangeAnswer;
-class Agreement;
+class FencedMembers;
 class Space;
 
 /// Whether `members` already is the result of the change. Not for Kind::transfer.
@@ -33,10 +33,9 @@ struct LeaderView {
   const state::Store& store;
   Index applied_index;
   const Address& own_address;
-  std::uint64_t time = 0;                ///< for new entries, see LogClock
-  unsigned patience_ticks = 10;          ///< a voter that is silent for longer does not get the leadership
-  const Agreement* agreement = nullptr;  ///< a voter whose data is wrong does not get it either
-  bool is_target_chosen = false;  ///< an open decision has chosen the data of Change::to, even against a majority
+  std::uint64_t time = 0;                 ///< for new entries, see LogClock
+  unsigned patience_ticks = 10;           ///< a voter that is silent for longer does not get the leadership
+  const FencedMembers* fenced = nullptr;  ///< a voter whose data is wrong does not get it either
   /// For how long this leader has been asked to remove a voter. Only answers from this time show who is still there.
   unsigned asked_ticks = ~0u;
   Index asked_index = {};  ///< the last entry at the beginning of that time
@@ -51,6 +50,6 @@ ChangeAnswer carry_out(const Change& change, const LeaderView& view);
 /// records the leader's own address after a move. Then it makes joining learners voters once they have caught up.
 /// It removes a silent one if the voter that it was to replace has answered within `patience_ticks`.
 std::optional<raft::Configuration> upkeep(const raft::Core& core, const state::Store& store, const Address& own_address,
-                                          const Agreement* agreement = nullptr, unsigned patience_ticks = 10);
+                                          const FencedMembers* fenced = nullptr, unsigned patience_ticks = 10);
 
 }  // namespace flotilla::member

@@ -11,6 +11,7 @@
 
 #include "base/assert.hpp"
 #include "base/log_sink.hpp"
+#include "base/printable.hpp"
 #include "member/driver/driver.hpp"
 
 namespace flotilla::member {
@@ -90,6 +91,12 @@ void Announcer::diverged(const std::optional<Error>& why) {
     pass_on({.kind = MemberEvent::Kind::diverged, .text = why->message()});
   }
   diverged_ = why.has_value();
+}
+
+void Announcer::differed(std::uint64_t count, std::string_view command) {
+  if (std::exchange(differences_, count) == count) return;
+  pass_on({.kind = MemberEvent::Kind::diverged,
+           .text = fmt::format("the command {} has not computed the same on all members", printable(command))});
 }
 
 void Announcer::report(Status& status) const {

@@ -31,6 +31,8 @@ class Announcer {
   void members(const raft::Configuration& now);
   /// To be called regularly. `why`: see Status::diverged.
   void diverged(const std::optional<Error>& why);
+  /// `count` is how often a command has differed, and `command` the last one.
+  void differed(std::uint64_t count, std::string_view command);
 
   void report(Status& status) const;
 
@@ -44,6 +46,7 @@ class Announcer {
   Term counted_term_;
   std::uint64_t leader_changes_ = 0;
   bool diverged_ = false;
+  std::uint64_t differences_ = 0;
   std::atomic<unsigned> waiting_ = 0;  ///< events that the handler has not received yet
   RareLine handler_is_behind_;
 };

@@ -57,6 +57,7 @@ std::string Readiness::why_not(const Status& status) const {
   if (const auto unverified = context_.data_dir.program().unverified()) return unverified->message();
   // Probes show this text to everybody, so it quotes no error. Other fields of the status have those.
   if (status.fenced) return "this member cannot use its data, and waits for a copy from another member";
+  if (context_.data_dir.store().unreadable()) return "this member lacks its data, or a confirmation of it";
   if (status.abstains) return "this member waits until the cluster has settled an entry";
   if (status.second_cluster) return "this member has found a second cluster";
   if (status.cannot_forward) return "this member cannot pass commands on to the leader";

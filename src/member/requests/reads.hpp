@@ -20,8 +20,7 @@ class Reads {
   struct Barrier {
     Duration deadline{};
     IndexCompletion done;
-    Index at_least;         ///< if not 0, the barrier waits for this index, and needs no read index
-    bool is_local = false;  ///< the index need not be confirmed
+    Index at_least;  ///< if not 0, the barrier waits for this index, and needs no read index
   };
 
   /// `first_id` is random at each start, so that an answer to a read of an earlier run does not match one of this run.

@@ -45,11 +45,6 @@ void Requests::submit(Changes::Request change) {
   }));
 }
 
-void Requests::add(Reads::Barrier barrier) {
-  if (barrier.is_local) return local_reads_.add(std::move(barrier), parts_.store.applied_index());
-  reads_.add(std::move(barrier), released());
-}
-
 void Requests::take() {
   inbox_.take([this](Inbox::Contents& arrived) {
     const Duration now = this->now();
@@ -87,8 +82,8 @@ void Requests::tick(const std::string& why_no_leader, const std::optional<Error>
   const Duration now = this->now();
   const bool leader_known = static_cast<bool>(parts_.driver.core().leader_id());
   proposals_.tick(now, leader_known, obstacle, unconfirmed);
+  reads_.applied(readable());
   reads_.tick(now, leader_known, obstacle, unconfirmed);
-  local_reads_.tick(now, leader_known);
   changes_.tick(now, leader_known);
   if (!context_.data_dir.program().pass().is_pending) log_findings();
 }
@@ -138,8 +133,7 @@ void Requests::leader_changed() {
 void Requests::applied(const std::vector<std::uint64_t>& ended) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   proposals_.forget(ended);
-  local_reads_.applied(parts_.store.applied_index());
-  confirmed();
+  reads_.applied(readable());
 }
 
 void Requests::stop(const Error& why) {
@@ -161,7 +155,6 @@ void Requests::end_all(const Error& why) {
   }
   proposals_.end_all(why_ended_);
   reads_.end_all(why_ended_);
-  local_reads_.end_all(why_ended_);
   changes_.end_all(why_ended_);
 }
 
@@ -171,10 +164,7 @@ void Requests::end_late(Inbox::Contents contents) {
     if (auto done = parts_.calls.take(call.sequence)) (*done)(fail(why_ended_));
   }
   Reads late(0);
-  for (Reads::Barrier& barrier : contents.barriers) {
-    const Index reached = barrier.is_local ? parts_.store.applied_index() : released();
-    late.add(std::move(barrier), reached);
-  }
+  for (Reads::Barrier& barrier : contents.barriers) late.add(std::move(barrier), parts_.store.applied_index());
   late.end_all(why_ended_);
   for (const Inbox::Request& request : contents.others) request(&why_ended_);
 }

@@ -17,7 +17,6 @@
 #include "member/requests/proposals.hpp"
 #include "member/requests/reads.hpp"
 #include "services/forwarding.hpp"
-#include "state/apply/own_votes.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::member {
@@ -63,15 +62,13 @@ class Requests {
   /// Sends all calls again, because copies that were sent over the previous link to the leader may be lost.
   void dispatch_again() { proposals_.dispatch_again(); }
   void leader_changed();
-  void answer(const raft::ReadState& read) { reads_.answer(read, released()); }
+  void answer(const raft::ReadState& read) { reads_.answer(read, readable()); }
   void applied(const std::vector<std::uint64_t>& ended);
-  /// Ends the barriers whose entries have been confirmed since.
-  void confirmed() { reads_.applied(released()); }
   bool has_changes() const { return !changes_.empty(); }
   /// Sends the requests for changes that are due, and ends the changes that have taken effect.
   void advance_changes() { changes_.advance(parts_.driver.core(), now()); }
   /// Whether a caller waits for something to be applied here.
-  bool is_waiting() const { return !proposals_.empty() || !reads_.empty() || !local_reads_.empty(); }
+  bool is_waiting() const { return !proposals_.empty() || !reads_.empty(); }
 
   /// The cluster has removed this member. Requests for this removal end with success.
   void end_removed() { changes_.end_removed(); }
@@ -92,8 +89,9 @@ class Requests {
   /// Tells the other members through the log what this one has found to be wrong with the data.
   void log_findings();
   void end_all(const Error& why);
-  Index released() const { return std::min(parts_.store.machine().votes().released(), parts_.store.applied_index()); }
-  void add(Reads::Barrier barrier);
+  /// A barrier must not end while the read after it would be refused.
+  Index readable() const { return parts_.store.unreadable() ? Index() : parts_.store.applied_index(); }
+  void add(Reads::Barrier barrier) { reads_.add(std::move(barrier), parts_.store.applied_index()); }
   Changes make_changes();
   void end_late(Inbox::Contents contents);
 
@@ -102,7 +100,6 @@ class Requests {
   Inbox inbox_;
   Proposals proposals_;
   Reads reads_;
-  Reads local_reads_{0};  ///< see Reads::Barrier::is_local
   Changes changes_;
   Leader dispatched_to_;  ///< the leader to which the pending calls were last sent
   Histogram queue_;

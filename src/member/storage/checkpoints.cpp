@@ -33,6 +33,7 @@ Checkpoints::Checkpoints(Loop& loop, Executor& apply, Executor& writer, state::S
       options_(options),
       events_(std::move(events)),
       growth_bytes_(store.disk().growth_allowed(options)),
+      redo_bytes_max_(store.disk().limit_redo_log(options, serves_others_)),
       last_at_(loop.now()) {
   // Makes a checkpoint due soon if the start has replayed entries. If each run ended before its first checkpoint, every
   // start would have to replay more.
@@ -50,12 +51,23 @@ void Checkpoints::stop(const Error& why) {
   answer(waiting_.size(), fail(why));
 }
 
+void Checkpoints::keep_records_for_others(bool keeps) {
+  if (std::exchange(serves_others_, keeps) != keeps) redo_bytes_max_ = store_.disk().limit_redo_log(options_, keeps);
+}
+
+double Checkpoints::redo_load() const {
+  const std::uint64_t saved = saved_redo_bytes_;  // read first, so that the difference is not negative
+  return static_cast<double>(store_.disk().redo_bytes() - saved) / static_cast<double>(redo_bytes_max_);
+}
+
 bool Checkpoints::holds_back_apply() const {
   if (*ending_) return false;
   // The limit rises with the progress of the checkpoint, so callers have many short waits instead of a long one.
   const double times = 2 + store_.disk().checkpoint_progress();
   const double grown = static_cast<double>(store_.disk().grown_bytes()) - static_cast<double>(flushed_bytes_);
-  return grown > times * static_cast<double>(growth_bytes_) || is_buffer_ahead();
+  // The records of pending batches outlast a checkpoint, so waiting helps only if more is published than that has.
+  const bool is_redo_log_long = redo_load() > times && store_.applied_index() > index();
+  return grown > times * static_cast<double>(growth_bytes_) || is_buffer_ahead() || is_redo_log_long;
 }
 
 /// One layer must last until the checkpoint of the previous one is durable, so that a restart replays at most two.
@@ -92,8 +104,8 @@ bool Checkpoints::due() const {
   const state::buffer::Usage buffer = store_.disk().buffer_usage();
   const bool is_log_long = (log_bytes_ >= growth_bytes_ || log_bytes_ >= options_.checkpoint_log_bytes) &&
                            (buffer.bytes == 0 || log_bytes_ >= 2 * buffer.layer_bytes);
-  return hastened_ || is_log_long || !waiting_.empty() || is_old || store_.disk().grown_bytes() >= growth_bytes_ ||
-         buffer.has_sealed || store_.disk().has_unsaved_failure() ||
+  return hastened_ || is_log_long || redo_load() >= 1 || !waiting_.empty() || is_old ||
+         store_.disk().grown_bytes() >= growth_bytes_ || buffer.has_sealed || store_.disk().has_unsaved_failure() ||
          (wants_empty_buffer(buffer) && !may_flush_alone(buffer));
 }
 
@@ -142,6 +154,7 @@ void Checkpoints::begin() {
   running_ = std::make_shared<Running>();
   running_->is_hastened = needs_pages;
   running_->log_bytes = log_bytes_;
+  running_->redo_bytes = store_.disk().redo_bytes();
   running_->served = waiting_.size();
   apply_.post([this, running = running_, ending = ending_, needs_pages] {
     if (*ending) return;
@@ -202,17 +215,21 @@ void Checkpoints::begun(const std::shared_ptr<Running>& running,
 
 void Checkpoints::finish(const std::shared_ptr<Running>& running) {
   writer_.post([this, running, ending = ending_, &store = store_, &loop = loop_, &options = options_,
-                growth = growth_bytes_.load()] {
+                growth = growth_bytes_.load(), serves_others = serves_others_] {
     // The checkpoint leaves half of the disk's time to the syncs of the log. It stops doing so when the database has
     // since grown by half of what makes the next checkpoint due.
     const auto hurry = [&] {
-      return *ending || store.disk().grown_bytes() >= 3 * growth / 2 || store.disk().buffer_usage().load >= 0.25;
+      return *ending || store.disk().grown_bytes() >= 3 * growth / 2 || redo_load() >= 1.5 ||
+             store.disk().buffer_usage().load >= 0.25;
     };
     const auto kind = cheaper_kind(running->checkpoint->replaced_bytes(), store.disk().contents_bytes(), growth);
     const auto result = store.disk().finish_checkpoint(*running->checkpoint, hurry, kind);
     running->checkpoint.reset();
-    loop.post([this, running, ending, result, next = store.disk().growth_allowed(options)] {
-      if (!*ending) finished(running, result, next);
+    loop.post([this, running, ending, result, next = store.disk().growth_allowed(options),
+               redo_bytes_max = store.disk().limit_redo_log(options, serves_others)] {
+      if (*ending) return;
+      redo_bytes_max_ = redo_bytes_max;
+      finished(running, result, next);
     });
   });
 }
@@ -225,6 +242,7 @@ void Checkpoints::finished(const std::shared_ptr<Running>& running, const Result
   flushed_bytes_ = 0;
   shortage_ = !result && result.error() == Errc::disk_full ? std::optional(result.error()) : std::nullopt;
   if (result) last_at_ = loop_.now();
+  if (result) saved_redo_bytes_ = running->redo_bytes;
   // The index is 0 if another database was installed during the checkpoint.
   if (result && *result) log_bytes_ -= running->log_bytes;
   answer(running->served, Result<Index>(result).map([](Index) {}));

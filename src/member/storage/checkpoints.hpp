@@ -42,6 +42,8 @@ class Checkpoints {
 
   /// Counts applied log entries towards the next checkpoint.
   void applied(std::uint64_t bytes) { log_bytes_ += bytes; }
+  /// Whether checkpoints leave a tail of the redo log for other members.
+  void keep_records_for_others(bool keeps);
   void tick();
   void report(Status& status) const;
   /// Whether a checkpoint is being written, or a caller waits for one.
@@ -69,10 +71,13 @@ class Checkpoints {
     std::shared_ptr<state::NewCheckpoint> checkpoint;
     // Used on the loop only:
     std::uint64_t log_bytes = 0;  ///< value of log_bytes_ at the start
+    std::uint64_t redo_bytes = 0;
     bool is_hastened = false;
     std::size_t served = 0;  ///< the first of `waiting_`, which called take() before this checkpoint began
   };
   bool due() const;
+  /// The size of the records since the last checkpoint, as a multiple of what makes one due. Thread: any.
+  double redo_load() const;
   void begin();
   /// Thread of both: apply.
   void flush(const std::shared_ptr<Running>& running);
@@ -95,6 +100,9 @@ class Checkpoints {
   std::vector<Done> waiting_;                ///< calls of take(), oldest first
   std::uint64_t log_bytes_ = 0;              ///< applied since the last checkpoint
   std::atomic<std::uint64_t> growth_bytes_;  ///< growth_allowed() as of the last checkpoint
+  bool serves_others_ = true;
+  std::atomic<std::uint64_t> redo_bytes_max_;        ///< as of the last checkpoint
+  std::atomic<std::uint64_t> saved_redo_bytes_ = 0;  ///< Disk::redo_bytes() when that began
   bool hastened_ = false;
   /// Of the running checkpoint's flush: the load of the write buffer when it began, and by how much it has grown the database.
   std::atomic<double> first_load_ = no_flush;

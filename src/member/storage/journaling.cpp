@@ -21,9 +21,9 @@ constexpr std::size_t seen_volumes_max = 1024;
 
 }  // namespace
 
-Journaling::Journaling(const Context& context, const raft::Core& core, const Agreement& agreement, Syncer sync_log)
+Journaling::Journaling(const Context& context, const raft::Core& core, const agreement::Voter& voter, Syncer sync_log)
     : context_(context),
-      agreement_(agreement),
+      voter_(voter),
       journal_(context.data_dir.journal()),
       sync_log_(std::move(sync_log)),
       gap_filling_(context, core, [this] {
@@ -49,7 +49,7 @@ void Journaling::tick() {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   read_consumers();
   if (journal_ == nullptr) return;
-  const Index agreed = agreement_.agreed();
+  const Index agreed = std::min(voter_.agreed(), context_.data_dir.store().applied_index());
   // If applied entries are not always durable, spool() confirms them instead, after the log was synced.
   if (!sync_log_ && !gap_filling_.awaits_lineage()) journal_->backlog().confirm(agreed);
   advance();

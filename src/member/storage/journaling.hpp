@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
+#include "agreement/voter.hpp"
 #include "base/rare_line.hpp"
 #include "flotilla/status.hpp"
-#include "member/apply/agreement.hpp"
 #include "member/driver/context.hpp"
 #include "member/storage/gap_filling.hpp"
 
@@ -24,7 +24,7 @@ class Journaling {
   /// Calls its argument once everything that is applied now is durable. An empty Syncer means that this is always so.
   using Syncer = std::function<void(std::function<void()>)>;
 
-  Journaling(const Context& context, const raft::Core& core, const Agreement& agreement, Syncer sync_log);
+  Journaling(const Context& context, const raft::Core& core, const agreement::Voter& voter, Syncer sync_log);
 
   /// Returns a Syncer that waits for both the log and the spool. A restart only regenerates the records after the
   /// checkpoint, so the spool must have the earlier ones. The Syncer does not wait for a spool that fails, because on a
@@ -56,7 +56,7 @@ class Journaling {
   void read_consumers();
 
   const Context& context_;
-  const Agreement& agreement_;
+  const agreement::Voter& voter_;
   journal::Journal* const journal_;
   const Syncer sync_log_;
   std::atomic<bool> has_stopped_ = false;

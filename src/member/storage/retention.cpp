@@ -25,10 +25,7 @@ void Retention::tick(bool is_disk_full) {
   // A new copy costs less than keeping a log that is larger than it.
   parts_.snapshots.drop_refused_copy(is_disk_full ? UINT64_MAX : log_bytes);
   const Index checkpoint = checkpointed();
-  Index first = first_needed(checkpoint);  // keeps the checkpoint's own entry, whose term is needed
-  if (const auto& votes = parts_.tally.own();
-      votes.voting.is_binding() && !is_disk_full && log_bytes <= options_.log_bytes_max)
-    first = std::min(first, votes.confirmed);
+  const Index first = first_needed(checkpoint);  // keeps the checkpoint's own entry, whose term is needed
   if (const std::pair now(first, checkpoint); std::exchange(trimmed_, now) == now) return;
   const std::uint64_t entries = options_.trailing_entries - std::min(options_.trailing_entries, checkpoint - first);
   parts_.driver.trim_log(first, {.entries = entries, .bytes = bytes_of(entries)});

@@ -1,5 +1,5 @@
 // Decides how much of the log to keep: the entries that a restart needs, that slow followers may still need, and that a
-// running snapshot transfer or compaction has to catch up with. It also keeps those that a decision may have to name.
+// running snapshot transfer or compaction has to catch up with.
 #pragma once
 
 #include <utility>
@@ -22,7 +22,6 @@ class Retention {
     const Checkpoints& checkpoints;
     Compaction& compaction;
     Snapshots& snapshots;
-    const Tally& tally;
   };
   Retention(Parts parts, const Options& options) : parts_(parts), options_(options) {}
 

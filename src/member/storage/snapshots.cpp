@@ -32,8 +32,7 @@ Snapshots::Snapshots(const Context& context, Parts parts, Installed installed)
                                     core.snapshot_sent(id, meta);
                                   }),
                                   .failed = with_core([](raft::Core& core, NodeId id) { core.snapshot_failed(id); }),
-                                  .damaged = [this](const Error& error) { parts_.store.disk().record_damage(error); },
-                                  .backing = [this](NodeId id) { return parts_.tally.backing_for(id); }});
+                                  .damaged = [this](const Error& error) { parts_.store.disk().record_damage(error); }});
   const auto may_be_leader = [this](NodeId id) {
     const raft::Core& core = parts_.driver.core();
     if (core.leader_id()) return core.leader_id() == id;
@@ -62,8 +61,8 @@ void Snapshots::send(NodeId receiver) {
   const std::optional<MemberInfo> member = find(receiver);
   if (!member || !sender_ || fenced_) return core.snapshot_failed(receiver);
   // A new member must not run commands from before it joined, because its program may have changed them since.
-  // A leader that abstains may never get that far without the vote of this receiver.
-  const bool is_needed = parts_.tally.abstains() && core.configuration().is_voter(receiver);
+  // But the leader may never get that far without the vote of a voter.
+  const bool is_needed = core.configuration().is_voter(receiver);
   const Index joined =
       core.match_index(receiver) || is_needed ? Index() : std::min(core.configuration_index(), core.commit_index());
   sender_->send(*member, core.term(), std::max(core.facts().first_index, joined));
@@ -83,16 +82,15 @@ void Snapshots::sent(NodeId receiver, const raft::SnapshotMeta& meta) {
 void Snapshots::install(const raft::SnapshotOffer& offer) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   const bool is_there = receiver_ && receiver_->complete() >= offer.index;
-  if (!is_there || !take_and_install({})) parts_.driver.core().snapshot_refused();
+  if (!is_there || !take_and_install()) parts_.driver.core().snapshot_refused();
 }
 
 /// Returns false, and drops the complete snapshot, if it would replace a vote on which a caller may rely.
-bool Snapshots::take_and_install(const std::function<void()>& installing) {
-  const std::optional<services::Backing> backing = receiver_->backing();
+bool Snapshots::take_and_install() {
   const state::Applied received = receiver_->take({}).value();
-  parts_.tally.count();
-  const auto last_vote = parts_.tally.may_replace(backing, received.index);
-  if (!last_vote) {
+  // If the log has another entry there, or none, it is replaced, and its votes with it.
+  const bool keeps_log = parts_.driver.core().term_at(received.index) == received.term;
+  if (keeps_log && !parts_.applying.confirming().voter().may_install(received.index)) {
     receiver_->release();
     failures_.write(
         context_.platform.loop.now(), context_.options.log_sink, LogLevel::warning,
@@ -101,12 +99,9 @@ bool Snapshots::take_and_install(const std::function<void()>& installing) {
         received.index.value);
     return false;
   }
-  if (installing) installing();
-  parts_.tally.set_installing(true);
-  parts_.applier.install(parts_.directory, received, *last_vote,
-                         [this, received, backing](Result<Applier::Report> progress) {
-                           installed(received, backing, std::move(progress));
-                         });
+  parts_.applying.install(parts_.directory, received, [this, received](Result<Applier::Report> progress) {
+    installed(received, std::move(progress));
+  });
   return true;
 }
 
@@ -114,9 +109,7 @@ void Snapshots::heal(NodeId receiver, Index at_least) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   const raft::Core& core = parts_.driver.core();
   const std::optional<MemberInfo> member = find(receiver);
-  // Without confirmed answers, the receiver cannot tell that the data of this member has been overruled.
-  const bool able = core.role() == Role::leader && !fenced_ && !parts_.tally.overruled_at() &&
-                    parts_.store.applied_index() >= at_least;
+  const bool able = core.role() == Role::leader && !fenced_ && parts_.store.applied_index() >= at_least;
   if (!able || !sender_ || !member) return;
   healing_[receiver] = context_.platform.loop.now();
   if (!sender_->sends_to(receiver)) sender_->send(*member, core.term(), at_least);
@@ -128,7 +121,7 @@ void Snapshots::fence() {
   if (sender_) sender_->end_all("the data of this member is wrong");
 }
 
-bool Snapshots::heal_this(const std::function<void()>& installing) {
+bool Snapshots::heal_this() {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   if (!receiver_ || (receiver_->busy() && !receiver_->has_stalled())) return true;
   const auto complete = receiver_->complete();
@@ -137,18 +130,16 @@ bool Snapshots::heal_this(const std::function<void()>& installing) {
   // Entries that the log has must be durable before the database includes them. A copy that ends after the log replaces it,
   // like any snapshot. The log could not catch up, because a member that applies nothing takes only so many entries.
   if (*complete <= facts.last_index && *complete > std::min(facts.delivered_index, facts.stable_index)) return true;
-  return take_and_install(installing);
+  return take_and_install();
 }
 
-void Snapshots::installed(const state::Applied& received, const std::optional<services::Backing>& backing,
-                          Result<Applier::Report> progress) {
+void Snapshots::installed(const state::Applied& received, Result<Applier::Report> progress) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   if (progress) {
     parts_.compaction.abort(Error(Errc::stopped, "a snapshot has replaced the database, so no compaction is needed"));
   }
   if (!receiver_) return;  // this member has stopped
   receiver_->release();
-  parts_.tally.set_installing(false);
   raft::Core& core = parts_.driver.core();
   parts_.driver.schedule();
   if (!progress) {
@@ -157,7 +148,6 @@ void Snapshots::installed(const state::Applied& received, const std::optional<se
                     progress.error().message());
     return core.snapshot_refused();
   }
-  parts_.apply_queue.drop_until(received.index);
   ++installed_;
   fenced_ = false;
   if (sender_) sender_->end_all("the database of this member was replaced");
@@ -172,7 +162,6 @@ void Snapshots::installed(const state::Applied& received, const std::optional<se
   }
   core.applied(std::min(received.index, core.facts().delivered_index));
   on_installed_(*progress);
-  parts_.tally.installed(backing, received.index);
 }
 
 std::optional<services::SnapshotSender::Receiver> Snapshots::receiver_of(NodeId id) const {

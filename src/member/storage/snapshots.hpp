@@ -8,9 +8,7 @@
 #include <map>
 #include <optional>
 
-#include "member/apply/applier.hpp"
-#include "member/apply/apply_queue.hpp"
-#include "member/apply/tally.hpp"
+#include "member/apply/applying.hpp"
 #include "member/driver/context.hpp"
 #include "member/driver/driver.hpp"
 #include "member/report/announcer.hpp"
@@ -28,9 +26,7 @@ class Snapshots {
  public:
   struct Parts {
     Driver& driver;
-    Applier& applier;
-    ApplyQueue& apply_queue;
-    Tally& tally;
+    Applying& applying;
     Compaction& compaction;
     state::Store& store;
     state::Directory& directory;
@@ -49,8 +45,8 @@ class Snapshots {
   void fence();
   /// Replaces the wrong database of this member with a received snapshot, as soon as one is complete. If the log has the
   /// last entry of the snapshot, this waits until that entry is committed and durable. Returns false if this member still
-  /// has to ask for a snapshot. `installing` runs just before the installation.
-  bool heal_this(const std::function<void()>& installing = {});
+  /// has to ask for a snapshot.
+  bool heal_this();
   bool is_installing() const { return receiver_ && receiver_->is_taken(); }
   void tick();
   /// The first entry that the log must keep for members that are receiving a snapshot.
@@ -66,9 +62,8 @@ class Snapshots {
  private:
   std::optional<MemberInfo> find(NodeId receiver) const;
   void sent(NodeId receiver, const raft::SnapshotMeta& meta);
-  bool take_and_install(const std::function<void()>& installing);
-  void installed(const state::Applied& received, const std::optional<services::Backing>& backing,
-                 Result<Applier::Report> progress);
+  bool take_and_install();
+  void installed(const state::Applied& received, Result<Applier::Report> progress);
   std::optional<services::SnapshotSender::Receiver> receiver_of(NodeId id) const;
 
   const Context& context_;

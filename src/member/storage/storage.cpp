@@ -15,7 +15,7 @@ Storage::Storage(const Context& context, Replication& replication, Applying& app
                  Snapshots::Installed installed)
     : context_(context),
       driver_(replication.driver()),
-      journaling_(context, driver_.core(), applying.agreement(), replication.log_upkeep().syncer()),
+      journaling_(context, driver_.core(), applying.confirming().voter(), replication.log_upkeep().syncer()),
       checkpoints_(
           context.platform.loop, context.platform.apply, context.platform.checkpoint, context.data_dir.store(),
           context.options,
@@ -51,9 +51,7 @@ Storage::Storage(const Context& context, Replication& replication, Applying& app
              applying.applier().waits_for_space()),
       snapshots_(context,
                  {.driver = driver_,
-                  .applier = applying.applier(),
-                  .apply_queue = applying.queue(),
-                  .tally = applying.tally(),
+                  .applying = applying,
                   .compaction = compaction_,
                   .store = context.data_dir.store(),
                   .directory = context.data_dir.directory(),
@@ -63,8 +61,7 @@ Storage::Storage(const Context& context, Replication& replication, Applying& app
                   .driver = driver_,
                   .checkpoints = checkpoints_,
                   .compaction = compaction_,
-                  .snapshots = snapshots_,
-                  .tally = applying.tally()},
+                  .snapshots = snapshots_},
                  context.options) {}
 
 void Storage::compact(const Trouble& trouble, Compaction::Done done) {
@@ -103,6 +100,7 @@ bool Storage::wants_compaction() {
 void Storage::tick(const Trouble& trouble) {
   journaling_.tick();
   scrubber_.tick();
+  checkpoints_.keep_records_for_others(driver_.core().configuration().members.size() > 1);
   checkpoints_.tick();
   if (wants_compaction()) compact(trouble, [](const Result<void>&) {});
   snapshots_.tick();

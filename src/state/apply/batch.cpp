@@ -66,24 +66,24 @@ bool is_named(const CommandPayload& payload) {
   return !payload.request.is_timer() && !payload.request.id.empty();
 }
 
-/// Changes only this member's answer. What all members remember of the call stays as it is.
-void add_caveat(Outcome& outcome, const std::string& caveat) {
-  if (outcome.result && !caveat.empty())
-    outcome.result = fail(Errc::already_applied, "the command took effect, but " + caveat);
-}
-
 }  // namespace
+
+/// Changes only this member's answer. What all members remember of the call stays as it is.
+void Batch::add_caveat(Outcome& outcome, std::string_view caveat) {
+  if (outcome.result && !caveat.empty())
+    outcome.result = fail(Errc::already_applied, fmt::format("the command took effect, but {}", caveat));
+}
 
 Batch::Batch(BatchTxn::Open txn, const Parts& parts, const Applied& before)
     : parts_(parts),
       before_(before.index),
       txn_(std::move(txn)),
-      state_(*txn_, parts.database.catalog(), parts.database.environment()),
+      state_(*txn_, parts.catalog, parts.database.environment()),
       applied_(before) {
   if (parts.changes != nullptr) parts.changes->cut(0);
   state_.record_to(parts.changes);
   if (parts.effects != nullptr) parts.effects->clear();
-  if (parts.call_results != nullptr) parts.call_results->clear();
+  parts.call_records.clear();
   parts.votes.clear();
   state_.record_effects_to(parts.effects);
   parts.requests.record_to(parts.effects);
@@ -104,6 +104,7 @@ Result<BatchStep> Batch::run_and_commit(std::span<const raft::Entry> entries) {
   outcomes_.reserve(entries.size());
   auto ran = run(entries);
   if (ran && *ran == BatchStep::done) ran = commit();
+  if (parts_.database.must_wait()) return BatchStep::wait;
   if (ran) return ran;
   if (txn_->has_overflowed() || state_.fault_code() == MDB_TXN_FULL) {
     return entries.size() > 1 ? BatchStep::full : BatchStep::again;
@@ -151,12 +152,19 @@ void Batch::ran(const raft::Entry& entry) {
   applied_.time = time_of(entry);
   // Members were converted at different entries. They can only agree if the digest begins after the last one.
   applied_.digest = entry.is_converted() ? 0 : next_digest(applied_.digest, entry.index, effect_);
-  if (parts_.changes != nullptr) digests_.push_back(applied_.digest);
-  parts_.votes.push_back({applied_.digest, result_hash_, entry.type == raft::EntryType::command});
+  parts_.votes.push_back({applied_.digest, result_hash_});
   if (parts_.effects != nullptr)
     parts_.effects->end_entry({entry.term, applied_.time, applied_.digest, effect_.code, entry.is_converted()});
-  if (parts_.call_results != nullptr)
-    append_call_result(*parts_.call_results, entry.crc, stored_result_, stored_caveat_);
+  if (parts_.redo_log == nullptr) return;
+  CallRecord call{.entry_crc = entry.crc,
+                  .result_hash = result_hash_,
+                  .caveat = stored_caveat_,
+                  .is_decided = parts_.safeguards.fails(id_of(entry))};
+  if (stored_result_ != nullptr) {
+    call.result_code = stored_result_->code;
+    call.result_bytes = stored_result_->bytes;
+  }
+  call.append_to(parts_.call_records);
 }
 
 Result<BatchStep> Batch::run_entry(const raft::Entry& entry) {
@@ -240,9 +248,13 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
   };
   // This comes before the answers to repeated calls, because a member without the command must not answer them either.
   const unsigned version = entry.version();
-  const CommandFn* const command = payload.name == after_recovery_command
-                                       ? &after_recovery()
-                                       : earlier::find_command(parts_.commands, entry, payload.name);
+  const CommandFn* command = payload.name == after_recovery_command
+                                 ? &after_recovery()
+                                 : earlier::find_command(parts_.commands, entry, payload.name);
+  // A disputed entry must fail alike on all members, whatever their programs know of its command.
+  const bool is_disputed = parts_.safeguards.disputed.contains(id_of(entry));
+  static const CommandFn absent;
+  if (command == nullptr && is_disputed) command = &absent;
   if (command == nullptr) {
     return fail(Errc::unknown_command,
                 fmt::format("entry {} of the log runs the command '{}', which this program has not registered",
@@ -250,7 +262,7 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
   }
   parts_.voter_shapes.update(parts_.commands, parts_.sessions, applied_);
   rules_ = earlier::rules_of(entry, payload, parts_.voter_shapes.programs());
-  const auto refusal = parts_.voter_shapes.refuse(payload, version, entry.index);
+  const auto refusal = is_disputed ? std::nullopt : parts_.voter_shapes.refuse(payload, version, entry.index);
   if (!refusal) return fail(refusal.error());
   // Such a call leaves no trace: its timer stays, and its request id can be used again.
   const bool too_early = *refusal && **refusal == Errc::unknown_command;
@@ -279,6 +291,7 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
       return BatchStep::done;
     }
   }
+  if (is_disputed) return execute(*command, entry, disputed_error(payload.name, entry.index));
   if (!*refusal && parts_.safeguards.skipped.contains(id_of(entry))) {
     return execute(*command, entry, skipped_error(payload.name, entry.index));
   }
@@ -314,8 +327,9 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
     return BatchStep::again;
   }
   txn_->keep();
-  parts_.monitor.ended({command, payload, entry.index, ending->result, !ending->replicated_text, ending->is_early},
-                       state_);
+  if (command)
+    parts_.monitor.ended({command, payload, entry.index, ending->result, !ending->replicated_text, ending->is_early},
+                         state_);
   // A command that failed has no effect, whether it was undone now or in an earlier run.
   if (ending->result) effect_.writes = state_.written();
   if (!ending->result && parts_.changes != nullptr) parts_.changes->cut(changes_before);
@@ -339,6 +353,10 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
     if (code != 0) return fail(lmdb::error_of(code, "remember a request"));
   }
   finish(entry, std::move(*ending));
+  // Only a retry can contradict a result. It needs a request id, and gets the result only if that was small enough to be kept.
+  if (is_named(payload) && stored_result_ != nullptr && stored_result_->code == 0 &&
+      !earlier::is_applied_unconfirmed(entry))
+    result_hash_ = hash_of_result(stored_result_->bytes);
   add_caveat(outcomes_.back(), caveat);
   return BatchStep::done;
 }
@@ -350,17 +368,9 @@ BatchStep Batch::finish(const raft::Entry& entry, Ending ending) {
     answer(call, entry, parts_.sessions.refuse_full(call));
   } else {
     stored_result_ = parts_.sessions.store(call, ending.result, ending.replicated_text, ending.is_kept_whole);
-    hash_result();
     answer(call, entry, std::move(ending.result));
   }
   return BatchStep::done;
-}
-
-/// Only a retry can contradict a result. It needs a request id, and gets the result only if that was small enough to be kept.
-void Batch::hash_result() {
-  if (stored_result_ == nullptr || stored_result_->code != 0 || !is_named(parts_.command)) return;
-  const std::string& bytes = stored_result_->bytes;
-  result_hash_ = static_cast<std::uint32_t>(XXH3_64bits(bytes.data(), bytes.size())) | 1;
 }
 
 /// Removes the row of the timer whose command runs next, even if the command then fails. Returns LMDB's code;
@@ -434,6 +444,7 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   const CommandPayload& payload = parts_.command;
   has_called_ = true;
   state_.begin_command(entry.term, entry.index, time_of(entry), rules_);
+  state_.set_digest_before(applied_.digest);
   auto reads = parts_.monitor.record_reads(payload, state_);
   parts_.running.command.store(&command, std::memory_order_relaxed);
   parts_.running.crc.store(entry.crc, std::memory_order_relaxed);
@@ -563,13 +574,32 @@ Result<void> Batch::write_rows() {
   return {};
 }
 
+/// Without its record, neither a restart nor another member could repeat what the batch did.
+Result<void> Batch::write_records() {
+  // A later digest may still show that a replayed command has changed, and its record must not outlast that refusal.
+  if (parts_.redo_log == nullptr || !parts_.replay_check.confirms(applied_.index)) return {};
+  const auto effects = parts_.effects->records();
+  if (effects) return parts_.redo_log->append(before_.next(), applied_.index, *effects, parts_.call_records);
+  return fail(Errc::disk_full,
+              fmt::format("this member has too little memory to record what entry {} has written. It waits and tries "
+                          "again; free some memory",
+                          applied_.index.value),
+              detail::Cause::low_memory);
+}
+
 Result<BatchStep> Batch::commit() {
   if (auto written = write_rows(); !written) return fail(written.error());
   if (parts_.requests.take_damage()) {
     parts_.database.environment().record_damage(check_checksums({reserved_table}).error());
   }
   if (state_.failed_step()) parts_.deferred_work.failed_step = state_.failed_step().value;  // before readers see it
+  if (auto written = write_records(); !written) return fail(written.error());
   const bool is_announced = state_.readers_need_catalog();
+  if (parts_.pending != nullptr) {
+    if (is_announced || !parts_.database.hold(*parts_.pending)) return BatchStep::tried;
+    state_.checksums().committed();
+    return BatchStep::done;
+  }
   if (is_announced) {
     MDB_txn* txn = nullptr;
     if (const int code = txn_->in_lmdb(txn); code != 0) return fail(lmdb::error_of(code, "store the schema"));

@@ -12,6 +12,7 @@
 #include <span>
 #include <vector>
 
+#include "agreement/votes.hpp"
 #include "engine/lmdb/lmdb.hpp"
 #include "flotilla/command.hpp"
 #include "flotilla/error.hpp"
@@ -31,7 +32,6 @@
 #include "state/values/digest.hpp"
 #include "state/values/event_list.hpp"
 #include "state/values/payload.hpp"
-#include "state/values/votes.hpp"
 
 namespace flotilla::state {
 
@@ -69,6 +69,8 @@ enum class BatchStep : std::uint8_t {
   done,
   again,  ///< a command has to be undone or ran out of memory, or LMDB needs another attempt: abort, then run it again
   full,   ///< the LMDB transaction or the map has no room for the whole batch: abort, then run it in two parts
+  wait,   ///< it needs LMDB itself: abort, then run it again when no batch is pending
+  tried,  ///< it has its votes and records, but cannot stay pending: abort, then redo it when it is confirmed
 };
 
 /// Thread: apply.
@@ -89,11 +91,14 @@ class Batch {
     const Safeguards& safeguards;
     DeferredWork& deferred_work;
     CallMonitor& monitor;
-    EventList* changes;                   ///< gets what the batch changes; nullptr: nobody wants to know
-    EffectRecorder* effects;              ///< the same for the journal and the redo log
-    std::string* call_results;            ///< see append_call_result(); nullptr without a redo log
-    std::vector<Vote>& votes;             ///< gets one for each entry
-    bool redoes;                          ///< see Store::redo_effects()
+    std::shared_ptr<const Catalog> catalog;  ///< as the pending batches have left it
+    EventList* changes;                      ///< gets what the batch changes; nullptr: nobody wants to know
+    EffectRecorder* effects;                 ///< the same for the journal and the redo log
+    RedoLog* redo_log;                       ///< gets the records before the commit; nullptr if it needs none
+    std::string& call_records;               ///< see CallRecord
+    std::vector<agreement::Vote>& votes;     ///< gets one for each entry
+    buffer::PendingWrites* pending;  ///< gets the writes instead of readers; nullptr: the batch is published at once
+    bool redoes;                     ///< see Store::redo_effects()
     std::span<const RedoRecord> records;  ///< see Store::redo(); from the first entry of the batch on
   };
   /// `before`: what the database includes so far.
@@ -108,8 +113,10 @@ class Batch {
   // After a commit:
   Applied& applied() noexcept { return applied_; }
   std::vector<Outcome>& outcomes() noexcept { return outcomes_; }
-  /// The digest after each entry, if changes are recorded.
-  const std::vector<std::uint64_t>& digests() const noexcept { return digests_; }
+  /// The catalog after the batch; nullptr if it has not changed.
+  std::shared_ptr<const Catalog> new_catalog() const {
+    return state_.changed_catalog() ? state_.staged_catalog() : nullptr;
+  }
   std::uint64_t large_value_bytes() const { return state_.large_value_bytes(); }
   bool changed_tables() const noexcept { return state_.readers_need_catalog(); }
   bool is_buffered() const noexcept { return txn_->is_buffered(); }
@@ -127,7 +134,7 @@ class Batch {
   Result<BatchStep> apply_command(const raft::Entry& entry);
   Result<BatchStep> execute(const CommandFn& command, const raft::Entry& entry, const std::optional<Error>& refusal);
   BatchStep finish(const raft::Entry& entry, Ending ending);
-  void hash_result();
+  static void add_caveat(Outcome& outcome, std::string_view caveat);
   int end_timer(std::string_view id);
   int keep_timer();
   Result<void> keep_failed_timer(const raft::Entry& entry, const Error& error);
@@ -142,11 +149,13 @@ class Batch {
   // redo.cpp
   Result<BatchStep> redo_from_journal(const raft::Entry& entry);
   Result<BatchStep> redo_call(const raft::Entry& entry, const RedoRecord& record);
+  Result<Bytes> result_to_redo(const raft::Entry& entry, const RedoRecord& record);
   Result<BatchStep> redo(const raft::Entry& entry, EffectRecord record);
   Result<void> redo(const raft::Entry& entry, const EffectOp& op);
   Result<void> redo_end_of_timer(const raft::Entry& entry, const EffectOp& op);
 
   Result<void> write_rows();
+  Result<void> write_records();
   Result<BatchStep> commit();
   std::uint64_t time_of(const raft::Entry& entry) const;
   Rows rows() const { return {*txn_, parts_.database.environment().reserved()}; }
@@ -159,7 +168,7 @@ class Batch {
   bool configuration_changed_ = false;
   bool versions_changed_ = false;
   bool decided_changed_ = false;
-  std::uint32_t result_hash_ = 0;                ///< see Vote; of the entry that runs
+  std::uint32_t result_hash_ = 0;                ///< see agreement::Vote; of the entry that runs
   EntryRules rules_;                             ///< of the command entry that runs
   Effect effect_;                                ///< of the entry that runs
   const StoredResult* stored_result_ = nullptr;  ///< what that entry has added to its session
@@ -170,7 +179,6 @@ class Batch {
   bool has_called_ = false;  ///< this run has called a command, which another run would call again
   std::size_t sweeps_ = 0;   ///< see Requests::removed_per_sweep
   std::vector<Outcome> outcomes_;
-  std::vector<std::uint64_t> digests_;
 };
 
 }  // namespace flotilla::state

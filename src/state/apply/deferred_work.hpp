@@ -19,6 +19,11 @@ class SeenTruncations {
     const std::lock_guard lock(mutex_);
     add_truncation(seen_, entry, truncation);
   }
+  /// The runs of these entries were dropped.
+  void forget_from(std::uint64_t entry) {
+    const std::lock_guard lock(mutex_);
+    seen_.erase(seen_.lower_bound(entry), seen_.end());
+  }
   Truncations missing_from(const Truncations& logged) const {
     const std::lock_guard lock(mutex_);
     std::erase_if(seen_, [&](const auto& one) {

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/assert.hpp"
-#include "state/apply/own_votes.hpp"
 
 namespace flotilla::state {
 
@@ -89,18 +88,9 @@ void Feed::announce() {
 
 Feed::Slice Feed::after(Index position) const {
   const std::lock_guard lock(mutex_);
-  const auto first_after = [this](Index index) {
-    return std::ranges::partition_point(blocks_, [index](const auto& block) { return block.last <= index; });
-  };
-  const auto held = votes_ == nullptr ? blocks_.end() : first_after(votes_->released());
-  const Index end = held == blocks_.begin() ? begin_ : std::prev(held)->last;
-  const auto digest_of = [&](Index index) { return digests_.begin() + static_cast<std::ptrdiff_t>(index - begin_); };
-  return {position >= begin_,
-          {std::min(first_after(position), held), held},
-          end,
-          databases_,
-          digests_.empty() ? std::vector<std::uint64_t>()
-                           : std::vector(digest_of(std::clamp(position, begin_, end)), digest_of(end.next()))};
+  const auto first = std::ranges::partition_point(blocks_, [&](const auto& block) { return block.last <= position; });
+  const auto known = static_cast<std::ptrdiff_t>(digests_.empty() ? 0 : std::clamp(position, begin_, end_) - begin_);
+  return {position >= begin_, {first, blocks_.end()}, end_, databases_, {digests_.begin() + known, digests_.end()}};
 }
 
 }  // namespace flotilla::state

@@ -17,8 +17,6 @@
 
 namespace flotilla::state {
 
-class OwnVotes;
-
 /// Records nothing before the first subscription, so it costs nothing without one. Thread: apply, unless a function says
 /// otherwise.
 class Feed {
@@ -48,8 +46,6 @@ class Feed {
 
   /// announce() runs it on the apply thread, after commits that follow begin().
   void set_listener(std::function<void()> listener) { listener_ = std::move(listener); }
-  /// Subscribers see only the changes that these votes have released. Call it before other threads use the feed.
-  void follow(const OwnVotes& votes) { votes_ = &votes; }
   /// Records what is committed after the entry `applied`. Does nothing if it records already.
   void begin(const DigestAt& applied);
   /// Thread: any.
@@ -58,15 +54,10 @@ class Feed {
   void committed(EventList& events, Index last, std::span<const std::uint64_t> digests);
   /// Wakes the listener if there is news. Separate from committed(), so that callers get their results first.
   void announce();
-  /// Wakes the listener, because more changes were released.
-  void announce_released() {
-    news_ = recording_;
-    announce();
-  }
   /// The database was replaced by another one, which includes the log up to `applied`. What changed is not known.
   void replaced(const DigestAt& applied);
 
-  /// All released blocks that end after `position`. Thread: any.
+  /// All blocks that end after `position`. Thread: any.
   Slice after(Index position) const;
 
  private:
@@ -77,7 +68,6 @@ class Feed {
   std::shared_ptr<char[]> chunk_;
   std::span<char> room_;  ///< the unused end of chunk_
   std::function<void()> listener_;
-  const OwnVotes* votes_ = nullptr;
   std::atomic<bool> recording_ = false;
   bool news_ = false;  ///< since the last announce()
   mutable std::mutex mutex_;

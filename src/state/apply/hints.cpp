@@ -59,7 +59,7 @@ bool Hints::is_running() noexcept {
 }
 
 void Hints::run_hint(const raft::Entry& entry, Commands::Keys& keys) const {
-  if (entry.type != raft::EntryType::command || safeguards_.skipped.contains(id_of(entry))) return;
+  if (entry.type != raft::EntryType::command || safeguards_.fails(id_of(entry))) return;
   const auto call = decode_command(entry.payload.view());
   if (!call) return;
   const auto hint = commands_.hints().find(call->name);

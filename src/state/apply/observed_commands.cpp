@@ -17,8 +17,14 @@ Result<Bytes> run(std::string_view label, const CommandFn& command, const std::f
                   WriteTxn& txn, const Args& args) {
   detail::WriteTxnState* const state = detail::running_command.state;
   FLOTILLA_ASSERT(state != nullptr);
-  CommandRun seen{
-      .index = txn.index(), .time = txn.time(), .command = label, .args = args, .result = Bytes(), .writes = {}};
+  CommandRun seen{.index = txn.index(),
+                  .term = state->term(),
+                  .digest_before = state->digest_before(),
+                  .time = txn.time(),
+                  .command = label,
+                  .args = args,
+                  .result = Bytes(),
+                  .writes = {}};
   EventList own;
   EventList* const before = state->recorder();
   EventList& events = before == nullptr ? own : *before;

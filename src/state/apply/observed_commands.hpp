@@ -17,6 +17,8 @@ namespace flotilla::state {
 /// One run of a command, which may run again for the same entry.
 struct CommandRun {
   Index index;  ///< of its entry
+  Term term;
+  std::uint64_t digest_before = 0;  ///< a run that is dropped may have seen other data than the one that counts
   LogTime time;
   std::string_view command;  ///< "transfer", or "transfer@2" for version 2 of a command
   const Args& args;

@@ -8,6 +8,7 @@
 
 #include "commands/command_label.hpp"
 #include "state/apply/batch.hpp"
+#include "state/earlier/sessions.hpp"
 #include "state/rows/caveats.hpp"
 #include "state/rows/failed_timers.hpp"
 #include "state/rows/timers.hpp"
@@ -32,6 +33,18 @@ Result<BatchStep> Batch::redo_from_journal(const raft::Entry& entry) {
 }
 
 /// Leaves the same rows as apply_command() did. That includes the session, or a resent call would run twice on this member.
+/// The record of a retry has copied the result of the first call, which the majority may have corrected since.
+Result<Bytes> Batch::result_to_redo(const raft::Entry& entry, const RedoRecord& record) {
+  const RequestName& request = parts_.command.request;
+  const bool is_retry = !request.id.empty() && !request.is_timer() && record.result_code == 0 &&
+                        record.result_hash == 0 && !earlier::is_applied_unconfirmed(entry);
+  if (!is_retry) return Bytes(record.result_bytes);
+  const auto first = parts_.requests.find(rows(), parts_.command, time_of(entry), EntryRules());
+  if (!first) return fail(first.error());
+  const Bytes recorded(record.result_bytes);
+  return first->value_or(recorded).value_or(recorded);
+}
+
 Result<BatchStep> Batch::redo_call(const raft::Entry& entry, const RedoRecord& record) {
   CommandPayload& call = parts_.command;
   if (!decode_command(entry.payload.view(), call)) return record_mismatch(entry);
@@ -41,15 +54,21 @@ Result<BatchStep> Batch::redo_call(const raft::Entry& entry, const RedoRecord& r
     parts_.effects->truncate(effects_before);
     parts_.effects->add_all(record.effects.ops);
   }
-  const bool is_new_call = !parts_.sessions.admit(call) && call.call.session != 0;
+  std::optional<Result<Bytes>> result = parts_.sessions.admit(call);
+  const bool is_new_call = !result && call.call.session != 0;
   if (record.result_code && !is_new_call) return record_mismatch(entry);
   if (record.result_code) {
-    stored_result_ = parts_.sessions.store(call.call.session,
-                                           {call.call.sequence, *record.result_code, std::string(record.result_bytes)});
-    hash_result();
+    auto bytes = result_to_redo(entry, record);
+    if (!bytes) return fail(bytes.error());
+    stored_result_ =
+        parts_.sessions.store(call.call.session, {call.call.sequence, *record.result_code, std::move(*bytes)});
+    result = stored_result_->result();
   } else if (is_new_call && effect_.code == static_cast<std::uint16_t>(Errc::session_full)) {
-    static_cast<void>(parts_.sessions.refuse_full(call.call));
+    result = parts_.sessions.refuse_full(call.call);
   }
+  result_hash_ = record.result_hash;
+  if (result) outcomes_.push_back({call.call, entry.index, entry.term, std::move(*result)});
+  if (result) add_caveat(outcomes_.back(), record.caveat);
   const int code = record.caveat.empty() ? 0 : store_caveat(rows(), entry.index, call.request.id, record.caveat);
   return row_written(code).map([] { return BatchStep::done; });
 }

@@ -34,35 +34,31 @@ bool can_run_again(const Error& error) {
 
 StateMachine::StateMachine(const Commands& commands, std::shared_ptr<const ProgramNotes> notes, const LogSink& log_sink,
                            Feed& feed)
-    : commands_(commands), log_sink_(log_sink), feed_(feed), voter_shapes_(std::move(notes), log_sink) {
-  feed_.follow(votes_);
-}
+    : commands_(commands), log_sink_(log_sink), feed_(feed), voter_shapes_(std::move(notes), log_sink) {}
 
 void StateMachine::use(Applied applied, Sessions sessions) {
-  FLOTILLA_ASSERT(applied.index >= applied_.index);
+  FLOTILLA_ASSERT(applied.index >= published_.index);
   FLOTILLA_ASSERT(!fault_);
-  applied_ = std::move(applied);
+  {
+    const std::lock_guard lock(pending_mutex_);
+    pending_.clear();  // their writes stay behind in the previous database
+  }
+  published_ = ran_ = std::move(applied);
+  catalog_ = nullptr;
+  tried_through_ = {};
+  read_records_ = {};
   sessions_ = std::move(sessions);
   requests_ = {};
   deferred_work_.early_timers.clear();
-  publish_nodes();
-  votes_.use({applied_.index, applied_.digest}, voting_);
-  votes_.add_configuration(applied_.configuration_index, applied_.configuration);
-  publish_applied();
-}
-
-void StateMachine::vote_as(NodeId self) {
-  self_ = self;
-  publish_nodes();
-  votes_.use({applied_.index, applied_.digest}, voting_);
+  publish_applied(make_nodes(), 0);
 }
 
 void StateMachine::adopt(StateMachine& other) {
   if (fault_ && *fault_ == Errc::diverged) fault_.reset();  // only the previous database had this fault
   replay_check_ = {};
   FLOTILLA_ASSERT(!other.fault_);
-  FLOTILLA_ASSERT(other.applied_.index >= applied_.index);
-  use(std::move(other.applied_), std::move(other.sessions_));
+  FLOTILLA_ASSERT(!other.has_pending());
+  use(std::move(other.published_), std::move(other.sessions_));
 }
 
 void StateMachine::close() {
@@ -70,45 +66,58 @@ void StateMachine::close() {
   earlier_runs_ = {};
   command_ = {};
   safeguards_ = {};
+  pending_.clear();
+  spare_.clear();
+  catalog_ = nullptr;
+  read_records_ = {};
 }
 
 Result<std::vector<Outcome>> StateMachine::apply(Database& database, std::span<const raft::Entry> entries,
-                                                 std::span<const RedoRecord> records) {
+                                                 Manner manner) {
   if (database.environment().forked()) return fail(Error(Errc::forked));
   if (fault_) return fail(*fault_);
-  while (!entries.empty() && entries.front().index <= applied_.index) entries = entries.subspan(1);
+  FLOTILLA_ASSERT(manner.is_ahead ? !has_trial() : !has_pending());
+  while (!entries.empty() && entries.front().index <= ran_.index) entries = entries.subspan(1);
   std::vector<Outcome> outcomes;
+  votes_.clear();
+  votes_base_ = {ran_.index, ran_.digest};
   if (entries.empty()) return outcomes;
-  FLOTILLA_ASSERT(entries.front().index == applied_.index.next());
+  FLOTILLA_ASSERT(entries.front().index == ran_.index.next());
   FLOTILLA_ASSERT(entries.back().index - entries.front().index == entries.size() - 1);
   outcomes.reserve(entries.size());
-  FLOTILLA_ASSERT(records.empty() || records.size() == entries.size());
-  records_ = records;
+  FLOTILLA_ASSERT(manner.records.empty() || manner.records.size() == entries.size());
+  records_ = manner.records.empty() ? records_of(entries) : manner.records;
+  if (records_.empty()) read_records_ = {};
+  if (!records_.empty()) entries = entries.first(records_.size());
+  is_ahead_ = manner.is_ahead;
+  must_end_ = false;
   earlier_runs_ = {};
   committed_bytes_ = 0;
   // If an exception leaves this function, this fault stays, because the sessions in memory may then differ from their
   // rows.
   fault_.emplace(Errc::stopped, "applying was interrupted");
-  const bool runs_commands = !redoes_ && records.empty();
+  const bool runs_commands = !redoes_ && records_.empty();
   if (runs_commands) hints_.before_batch(database, entries);
   const auto done = apply_without_exceptions(database, entries, outcomes);
   if (runs_commands) hints_.after_batch();
   if (!done && !can_run_again(done.error())) {
-    fault_ = done.error();
+    // The records were made from other data than this member has, so only a snapshot can help.
+    const bool has_other_data = !runs_commands && manner.records.empty() && !redoes_ && done.error() == Errc::damaged;
+    fault_ = has_other_data ? Error(Errc::diverged, done.error().message()) : done.error();
     return fail(*fault_);
   }
   fault_.reset();
-  FLOTILLA_ASSERT(!done || applied_.index >= entries.front().index);
-  if (!done && applied_.index < entries.front().index) return fail(done.error());
+  FLOTILLA_ASSERT(!done || must_end_ || ran_.index >= entries.front().index);
+  if (!done && ran_.index < entries.front().index) return fail(done.error());
   return outcomes;
 }
 
 Result<void> StateMachine::apply_without_exceptions(Database& database, std::span<const raft::Entry> entries,
                                                     std::vector<Outcome>& outcomes) {
   try {
-    while (!entries.empty() && committed_bytes_ < committed_bytes_max) {
+    while (!entries.empty() && committed_bytes_ < committed_bytes_max && !must_end_) {
       if (auto applied = apply_range(database, entries, outcomes); !applied) return applied;
-      entries = entries.last(entries.back().index - applied_.index);
+      entries = entries.last(entries.back().index - ran_.index);
     }
     return {};
   } catch (const std::bad_alloc&) {
@@ -120,39 +129,56 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
                                        std::vector<Outcome>& outcomes) {
   FLOTILLA_ASSERT(!entries.empty());
   database.release_idle_readers();
-  const auto schema = sink_ != nullptr ? database.catalog()->schema : nullptr;
-  const bool appends = redo_log_ != nullptr && records_.empty();
-  effects_.limit(sink_ != nullptr ? SIZE_MAX : RedoLog::batch_bytes_max);
+  RedoLog* const redo_log = appends_ && records_.empty() ? redo_log_.get() : nullptr;
+  std::unique_ptr<PendingBatch> ended = spare_batch();
+  const auto catalog = is_ahead_ && catalog_ != nullptr ? catalog_ : database.catalog();
+  ended->schema_before = sink_ != nullptr ? catalog->schema : nullptr;
+  ended->has_changes = feed_.recording();
   auto progress = BatchStep::again;
   for (int runs = 0; progress == BatchStep::again && runs < runs_max; ++runs) {
-    auto txn = database.begin_batch(std::max(applied_.time, entries.front().time));
+    auto txn = database.begin_batch(std::max(ran_.time, entries.front().time), is_ahead_);
     if (!txn) return fail(txn.error());
+    must_end_ = *txn == nullptr;
+    if (must_end_) return {};
     Batch batch(std::move(*txn),
-                {database, commands_, log_sink_, sessions_, voter_shapes_, requests_, replay_check_, earlier_runs_,
-                 command_, running_, safeguards_, deferred_work_, *monitor_, feed_.recording() ? &changes_ : nullptr,
-                 sink_ != nullptr || appends ? &effects_ : nullptr, appends ? &call_results_ : nullptr, batch_votes_,
-                 redoes_, records_},
-                applied_);
+                {database,
+                 commands_,
+                 log_sink_,
+                 sessions_,
+                 voter_shapes_,
+                 requests_,
+                 replay_check_,
+                 earlier_runs_,
+                 command_,
+                 running_,
+                 safeguards_,
+                 deferred_work_,
+                 *monitor_,
+                 catalog,
+                 ended->has_changes ? &ended->changes : nullptr,
+                 sink_ != nullptr || redo_log != nullptr ? &effects_ : nullptr,
+                 redo_log,
+                 call_records_,
+                 batch_votes_,
+                 is_ahead_ ? &ended->writes : nullptr,
+                 redoes_,
+                 records_},
+                ran_);
     const auto ran = batch.run_and_commit(entries);
+    const bool has_votes = ran && (*ran == BatchStep::done || *ran == BatchStep::tried);
+    if (!has_votes && redo_log != nullptr && redo_log->last() > ran_.index) redo_log->remove_after(ran_.index);
     if (!ran && !can_run_again(ran.error())) return fail(ran.error());
-    if (ran && *ran == BatchStep::done) {
+    if (has_votes) {
       for (Outcome& outcome : batch.outcomes()) outcomes.push_back(std::move(outcome));
-      // A later digest may still show that a replayed command has changed, and its record must not outlast that refusal.
-      if (appends && replay_check_.confirms(batch.applied().index))
-        redo_log_->append(entries.front().index, batch.applied().index, effects_.records(), call_results_);
-      if (!records_.empty()) records_ = records_.subspan(batch.applied().index - applied_.index);
-      if (const Applied& last = batch.applied(); sink_ != nullptr)
-        sink_->committed(
-            {{applied_.index, applied_.digest}, {last.index, last.digest}, last.time, schema, effects_.records()});
-      for (const raft::Entry& entry : entries) {
-        if (entry.index > batch.applied().configuration_index) break;
-        if (entry.type != raft::EntryType::configuration) continue;
-        if (const auto members = raft::decode_configuration(entry.payload.view()))
-          votes_.add_configuration(entry.index, *members);
-      }
-      committed(database.environment(), batch);
+      votes_.insert(votes_.end(), batch_votes_.begin(), batch_votes_.end());
+      if (records_.empty()) monitor_->committed();
+    }
+    if (ran && *ran == BatchStep::done) {
+      if (!records_.empty()) records_ = records_.subspan(batch.applied().index - ran_.index);
+      committed(database.environment(), batch, std::move(ended));
       return {};
     }
+    if (has_votes) tried_through_ = batch.applied().index;
     if (auto aborted = batch.abort(); !aborted) {
       if (ran) return aborted;
       // The code of `ran` would say that the batch can be tried again, which is no longer true.
@@ -163,6 +189,8 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
     if (!ran) return fail(ran.error());
     progress = *ran;
   }
+  must_end_ = progress == BatchStep::wait || progress == BatchStep::tried;
+  if (must_end_) return {};
   if (entries.size() == 1) {
     return fail(
         Errc::io_error,
@@ -173,33 +201,45 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
   }
   const std::size_t half = entries.size() / 2;
   if (auto first = apply_range(database, entries.first(half), outcomes); !first) return first;
-  if (applied_.index < entries[half - 1].index) return {};  // that batch has ended early
+  if (ran_.index < entries[half - 1].index) return {};  // that batch has ended early
   if (progress == BatchStep::again && committed_bytes_ >= committed_bytes_max) return {};
   return apply_range(database, entries.subspan(half), outcomes);
 }
 
-void StateMachine::committed(Environment& env, Batch& batch) {
+void StateMachine::committed(Environment& env, Batch& batch, std::unique_ptr<PendingBatch> ended) {
   if (++commits_ % commits_per_sweep == 0) env.sweep_readers();
   committed_bytes_ += bytes_per_commit + sessions_.changed_bytes() + batch.large_value_bytes();
   // The next batch is probably like this one. Zeros under large values would only write their pages twice.
   constexpr std::uint64_t mostly_large_bytes = 128u << 10;
   // While batches are buffered, a flush may be extending the file.
   if (!batch.is_buffered() && batch.large_value_bytes() < mostly_large_bytes) env.extend();
-  const bool nodes_changed = sessions_.nodes_changed() || batch.applied().versions != applied_.versions;
-  const bool voting_changed = batch.applied().decided != applied_.decided ||
-                              batch.applied().configuration_index != applied_.configuration_index;
+  const bool nodes_changed = sessions_.nodes_changed() || batch.applied().versions != ran_.versions;
+  const bool has_decided = batch.applied().decided != ran_.decided;
+  const bool has_other_members = batch.applied().configuration_index != ran_.configuration_index;
   sessions_.committed();
   requests_.committed(batch.applied().time);
-  monitor_->committed();
   constexpr std::uint64_t minute = 60'000'000;
-  if (nodes_changed || batch.changed_tables() || batch.applied().time / minute != applied_.time / minute)
+  if (nodes_changed || batch.changed_tables() || batch.applied().time / minute != ran_.time / minute)
     deferred_work_.early_timers.clear();
-  FLOTILLA_ASSERT(batch.applied().index > applied_.index);
-  applied_ = std::move(batch.applied());
-  if (nodes_changed || voting_changed) publish_nodes();
-  votes_.add(batch_votes_, voting_);
-  publish_applied();
-  feed_.committed(changes_, applied_.index, batch.digests());
+  FLOTILLA_ASSERT(batch.applied().index > ran_.index);
+  ended->applied = ran_ = std::move(batch.applied());
+  if (nodes_changed || has_decided || has_other_members) ended->nodes = make_nodes();
+  ended->next_expiry = requests_.next_expiry();
+  ended->digests.clear();
+  if (ended->has_changes) {
+    for (const agreement::Vote& vote : batch_votes_) ended->digests.push_back(vote.digest);
+  }
+  const auto effects = sink_ != nullptr ? effects_.records() : std::nullopt;
+  if (is_ahead_) {
+    ended->effects = effects;
+    ended->catalog = batch.new_catalog();
+    if (ended->catalog) catalog_ = ended->catalog;
+  } else {
+    catalog_ = nullptr;
+    show(*ended, effects);
+  }
+  const std::lock_guard lock(pending_mutex_);
+  is_ahead_ ? pending_.push_back(std::move(ended)) : spare_.push_back(std::move(ended));
 }
 
 std::optional<std::vector<Outcome>> StateMachine::remembered(std::uint64_t session) const {
@@ -208,7 +248,7 @@ std::optional<std::vector<Outcome>> StateMachine::remembered(std::uint64_t sessi
   std::vector<Outcome> outcomes;
   outcomes.reserve(open->results.size());
   for (const StoredResult& stored : open->results) {
-    outcomes.push_back({{session, stored.sequence}, applied_.index, applied_.term, stored.result()});
+    outcomes.push_back({{session, stored.sequence}, published_.index, published_.term, stored.result()});
   }
   return outcomes;
 }
@@ -236,25 +276,25 @@ std::shared_ptr<const FailedTimerCounts> StateMachine::failed_timers() const {
   return failed_timers_;
 }
 
-void StateMachine::publish_applied() {
-  if (failed_timers_ != applied_.failed_timers) {  // only this thread writes it
+void StateMachine::publish_applied(std::shared_ptr<const Nodes> nodes, std::uint64_t next_expiry) {
+  if (nodes != nullptr || failed_timers_ != published_.failed_timers) {  // only the thread that publishes writes it
     const std::lock_guard lock(nodes_mutex_);
-    failed_timers_ = applied_.failed_timers;
+    failed_timers_ = published_.failed_timers;
+    if (nodes != nullptr) nodes_.swap(nodes);
   }
-  next_timer_.store(applied_.next_timer, std::memory_order_relaxed);
+  if (!is_admitted() && published_.configuration.contains(self_)) is_admitted_ = true;
+  next_timer_.store(published_.next_timer, std::memory_order_relaxed);
   // After a compaction, the expiry is unknown until the next entry. The requests are the same, so keep the old value.
-  if (requests_.next_expiry() != 0) next_expiry_.store(requests_.next_expiry(), std::memory_order_relaxed);
-  applied_time_.store(applied_.time, std::memory_order_relaxed);
-  applied_index_.store(applied_.index.value, std::memory_order_release);
+  if (next_expiry != 0) next_expiry_.store(next_expiry, std::memory_order_relaxed);
+  applied_time_.store(published_.time, std::memory_order_relaxed);
+  applied_index_.store(published_.index.value, std::memory_order_release);
 }
 
-void StateMachine::publish_nodes() {
+std::shared_ptr<const Nodes> StateMachine::make_nodes() const {
   auto nodes = std::make_shared<Nodes>(sessions_.nodes());
-  nodes->versions = applied_.versions;
-  nodes->decided = applied_.decided;
-  voting_ = Voting::of(applied_.configuration, *nodes, self_);
-  const std::lock_guard lock(nodes_mutex_);
-  nodes_ = std::move(nodes);
+  nodes->versions = ran_.versions;
+  nodes->decided = ran_.decided;
+  return nodes;
 }
 
 }  // namespace flotilla::state

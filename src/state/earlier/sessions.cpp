@@ -21,6 +21,15 @@ bool has_recorded(const Shapes& shapes) {
   return !notes || notes->rules_version == 0;
 }
 
+bool may_be_unconfirmed(const Nodes& nodes) {
+  const auto is_earlier = [](const auto& member) { return has_recorded(member.second); };
+  return !nodes.runs.empty() && std::ranges::all_of(nodes.shapes, is_earlier);
+}
+
+bool is_applied_unconfirmed(const raft::Entry& entry) {
+  return entry.rules_version == 0;
+}
+
 std::vector<std::string> commands_after_upgrade(std::vector<std::string> recorded, const Shapes& shapes,
                                                 const std::vector<std::string>& own) {
   if (!has_recorded(shapes)) return recorded;

@@ -97,16 +97,22 @@ Result<void> Database::flush() {
   return {};
 }
 
-Result<BatchTxn::Open> Database::begin_batch(std::uint64_t time) {
+Result<BatchTxn::Open> Database::begin_batch(std::uint64_t time, bool is_ahead) {
   BatchTxn::Open txn(buffered_ ? static_cast<BatchTxn*>(buffered_.get()) : direct_.get());
-  const int code = buffered_ ? buffered_->begin(time) : direct_->begin();
+  const int code = buffered_ ? buffered_->begin(time, is_ahead) : direct_->begin();
+  if (must_wait()) return BatchTxn::Open();
   if (code != 0) return fail(write_error(code, "begin a write transaction"));
   return txn;
 }
 
-Result<lmdb::Txn> Database::read_applied(buffer::MergedPairs& pairs) const {
+void Database::drop(buffer::PendingWrites& writes) {
+  ++drops_;
+  buffered_->drop(writes);
+}
+
+Result<lmdb::Txn> Database::read_applied(buffer::MergedPairs& pairs, bool with_pending) const {
   if (buffer_) buffer_->refresh(pairs.view());
-  pairs.view().see_newest_commit();
+  with_pending ? pairs.view().see_pending() : pairs.view().see_published();
   auto txn = lmdb::Txn::begin_read(environment_->handle());
   if (txn) pairs.stored().begin(txn->get(), environment_->map());
   return txn;
@@ -125,7 +131,7 @@ Result<void> Database::see_newest(detail::ReadTxnState& reader, Stripe& stripe, 
       mdb_txn_reset(reader.txn_);
       stripe.published.wait(lock, [&stripe] { return stripe.announced == 0; });
     }
-    view.see_newest_commit();
+    view.see_published();
   } while (buffer_ && !buffer_->is_current(view));
   return {};
 }

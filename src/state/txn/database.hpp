@@ -29,7 +29,7 @@ namespace flotilla::state {
 
 struct ReadersProgram;  // values/readers_program.hpp
 
-/// Thread: begin_batch(), read_applied(), announce(), publish() and withdraw() on the apply thread; all other functions on any thread. Locks are held
+/// Thread: the functions for batches, read_applied(), announce() and withdraw() on the apply thread; all other functions on any thread. Locks are held
 /// for some tens of nanoseconds, never during a write or a sync. Threads of different stripes share no lock.
 class Database {
  public:
@@ -53,10 +53,18 @@ class Database {
   buffer::WriteBuffer* buffer() const noexcept { return buffer_.get(); }
   /// Makes LMDB have all committed batches. After an error, the write buffer still has them.
   [[nodiscard]] Result<void> flush();
-  /// `time` is the log time of the batch. Requires: the previous batch has ended.
-  [[nodiscard]] Result<BatchTxn::Open> begin_batch(std::uint64_t time);
-  /// Makes `pairs` show what is applied, for as long as the result lives. This does not count as a reader of the application.
-  [[nodiscard]] Result<lmdb::Txn> read_applied(buffer::MergedPairs& pairs) const;
+  /// `time` is the log time of the batch. `is_ahead`: it will be pending. Returns nullptr if it cannot begin before the
+  /// pending batches are gone. Requires: the previous batch has ended.
+  [[nodiscard]] Result<BatchTxn::Open> begin_batch(std::uint64_t time, bool is_ahead = false);
+  /// These three are those of buffer::BufferedTxn. Without a write buffer, no batch can be pending.
+  bool must_wait() const noexcept { return buffered_ && buffered_->must_wait(); }
+  [[nodiscard]] bool hold(buffer::PendingWrites& writes) { return buffered_ && buffered_->hold(writes); }
+  void drop(buffer::PendingWrites& writes);
+  /// How many batches were dropped. Thread: any.
+  std::uint64_t drops() const noexcept { return drops_; }
+  /// Makes `pairs` show what is published, for as long as the result lives. This does not count as a reader of the application.
+  /// `with_pending` adds the pending batches, and what it shows is then only right until drops() changes.
+  [[nodiscard]] Result<lmdb::Txn> read_applied(buffer::MergedPairs& pairs, bool with_pending = false) const;
   /// Thread: apply, between two batches.
   PassedKeys& passed_keys() noexcept { return passed_keys_; }
 
@@ -113,6 +121,7 @@ class Database {
   std::unique_ptr<DirectTxn> direct_;
   std::unique_ptr<buffer::BufferedTxn> buffered_;
   PassedKeys passed_keys_;
+  std::atomic<std::uint64_t> drops_ = 0;
 };
 
 }  // namespace flotilla::state

@@ -24,6 +24,7 @@ IncrementalScrub::~IncrementalScrub() = default;
 void IncrementalScrub::read_pages(std::shared_ptr<Database> database, std::uint64_t bytes) {
   // If the database was replaced, the current table starts over.
   if (database_.lock() != database) from_.clear();
+  if (from_.empty()) drops_ = database->drops();
   database_ = database;
   if (tables_.empty()) {
     const auto catalog = database->catalog();
@@ -46,7 +47,8 @@ void IncrementalScrub::track_changes() {
   const auto catalog = step.database->catalog();
   const auto table = catalog->find(step.stretch.table);
   if (!step.result || table == catalog->end()) return;
-  step.result = step.database->read_applied(step.pairs).map([&](lmdb::Txn txn) { step.txn.emplace(std::move(txn)); });
+  step.result =
+      step.database->read_applied(step.pairs, true).map([&](lmdb::Txn txn) { step.txn.emplace(std::move(txn)); });
   if (!step.result) return;
   PassedKeys& passed = step.database->passed_keys();
   if (from_.empty()) passed = {table->second.dbi};
@@ -75,6 +77,11 @@ Result<std::uint64_t> IncrementalScrub::sum_pairs() {
   // If the table was cleared meanwhile, all its pairs are newer than this pass, so the rest of it is skipped.
   if (step->passed.was_cleared) step->stretch.end.reset();
   if (step->txn && !step->passed.was_cleared) step->result = sum(*step);
+  // The sums include pending batches, so the table starts over if one of those was dropped.
+  if (step->txn && step->database->drops() != drops_) {
+    from_.clear();
+    return step->stretch.bytes;
+  }
   if (!step->result) {
     // The apply thread already tracks these keys, but their sum is incomplete, so the table starts over.
     if (step->txn) from_.clear();

@@ -45,6 +45,7 @@ class IncrementalScrub {
   std::vector<std::string> tables_;  ///< the tables left in this pass; the last one is being scrubbed
   Bytes from_;                       ///< the key at which the next step begins
   std::uint64_t sum_ = 0;            ///< of the pairs before `from_`, each as of its step
+  std::uint64_t drops_ = 0;          ///< Database::drops() when the table was begun
   std::unique_ptr<Step> step_;
 };
 

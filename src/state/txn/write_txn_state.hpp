@@ -171,6 +171,10 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   std::uint64_t large_value_bytes() const noexcept { return large_value_bytes_; }
 
   Index index() const noexcept { return index_; }
+  Term term() const noexcept { return term_; }
+  /// The digest of the entry before index(). Only observers of commands need it.
+  std::uint64_t digest_before() const noexcept { return digest_before_; }
+  void set_digest_before(std::uint64_t digest) noexcept { digest_before_ = digest; }
   std::uint64_t time() const noexcept { return time_; }
   std::uint64_t random() noexcept;
 
@@ -267,6 +271,7 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   state::EntryRules rules_;
   Term term_;
   Index index_;
+  std::uint64_t digest_before_ = 0;
   std::uint64_t time_ = 0;
   Random random_{0};
 };

@@ -34,7 +34,7 @@ std::optional<Decision> decode_decision(std::string_view bytes, Index index, std
   decision.input = decode_input(in);
   decision.index = index;
   decision.time = time;
-  const bool is_known = decision.kind >= Decision::Kind::choose && decision.kind <= Decision::Kind::abstain;
+  const bool is_known = decision.kind >= Decision::Kind::choose && decision.kind <= Decision::Kind::dispute;
   if (!in.done() || !is_known || !decision.entry || decision.entry >= index) return std::nullopt;
   return decision;
 }

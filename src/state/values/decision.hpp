@@ -1,4 +1,4 @@
-// Decisions: log entries that settle what an earlier entry did, when no majority has computed the same (FORMAT.md#decisions).
+// Decisions: log entries that make an earlier entry fail, because no majority can agree on it (FORMAT.md#decisions).
 #pragma once
 
 #include <algorithm>
@@ -30,23 +30,26 @@ std::uint64_t hash_of_input(std::string_view command, std::span<const std::strin
 struct Decision {
   /// The numbers are in the log.
   enum class Kind : std::uint8_t {
-    choose = 1,   ///< the data with `digest` at `entry` counts
-    reopen = 2,   ///< no voter that has that data answers, so no member may install it any more
-    fail = 3,     ///< the entry fails without running, which leads to `digest`
+    // Only earlier releases have logged these two. They change nothing but the row that remembers the newest decision.
+    choose = 1,
+    reopen = 2,
+    fail = 3,     ///< the entry fails without running, because it crashes or hangs the members
     abstain = 4,  ///< an operator asks the members not to run the entry; this settles nothing yet
+    dispute = 5,  ///< the entry fails, because the members have computed different outcomes, or lack its command
   };
-  Kind kind = Kind::choose;
+  Kind kind = Kind::fail;
   bool is_by_operator = false;
   Index entry;
-  std::uint64_t digest = 0;
-  NodeId member;                 ///< choose: a voter that has this data
-  std::vector<EntryId> skipped;  ///< fail: the entry, and the equal calls after it; abstain: the entry
+  std::uint64_t digest = 0;  ///< only set by earlier releases, like the next field
+  NodeId member;
+  std::vector<EntryId> skipped;  ///< the entry, and the later calls that fail with it
   CrashingInput input;           ///< its `command` is that of the entry, if the leader still knew it
   // These are of the entry that holds the decision:
   Index index;
   std::uint64_t time = 0;
 
   static constexpr std::size_t skipped_max = 4096;
+  bool fails_entries() const { return kind == Kind::fail || kind == Kind::dispute; }
 };
 
 /// Returns the payload of a `noop` entry.

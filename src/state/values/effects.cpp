@@ -56,7 +56,6 @@ void EffectRecorder::clear() noexcept {
 }
 
 char* EffectRecorder::extend(std::size_t bytes) noexcept {
-  if (size_ + bytes > bytes_max_) is_complete_ = false;
   if (is_complete_ && size_ + bytes > memory_.size()) grow(bytes);
   if (!is_complete_) return nullptr;
   size_ += bytes;

@@ -69,8 +69,6 @@ class EffectRecorder {
   void add(EffectOp::Kind kind, std::string_view key, std::string_view value = {}) noexcept;
   /// Adds the operations of another record as they are.
   void add_all(std::string_view ops) noexcept;
-  /// Makes the records incomplete instead of letting them grow beyond this size.
-  void limit(std::size_t bytes) noexcept { bytes_max_ = bytes; }
   void select(std::string_view table, TableKind kind) noexcept;
   std::size_t size() const noexcept { return size_; }
   /// Removes the operations that were added since size() returned this value.
@@ -85,7 +83,6 @@ class EffectRecorder {
 
   std::string memory_;
   std::size_t size_ = 0;
-  std::size_t bytes_max_ = SIZE_MAX;
   std::size_t entry_at_ = 0;  ///< the offset of the current entry's record
   /// The offset of the name in the entry's last `select`; 0 if there is none.
   std::size_t selected_at_ = 0;

@@ -17,7 +17,6 @@ struct RunNotes {
   static constexpr std::string_view label = "run notes@2";
 
   std::uint64_t build = 0;                                  ///< see build_id()
-  bool waits = true;                                        ///< see Options::confirm_answers
   std::uint8_t rules_version = raft::newest_rules_version;  ///< the newest that the member can apply
 
   /// Returns nullopt if the member has recorded none.
@@ -25,13 +24,13 @@ struct RunNotes {
     const auto at = shapes.find(label);
     if (at == shapes.end()) return std::nullopt;
     Decoder in(at->second);
-    const RunNotes notes{
-        .build = in.u64(), .waits = in.u8() == 1, .rules_version = in.done() ? std::uint8_t{0} : in.u8()};
+    RunNotes notes{.build = in.u64()};
+    static_cast<void>(in.u8());  // unused
+    notes.rules_version = in.done() ? std::uint8_t{0} : in.u8();
     return in.ok() ? std::optional(notes) : std::nullopt;  // a later release may append fields
   }
   void add_to(Shapes& shapes) const {
-    if (shapes.size() < Commands::commands_max)
-      Encoder(shapes[std::string(label)]).u64(build).u8(waits ? 1 : 0).u8(rules_version);
+    if (shapes.size() < Commands::commands_max) Encoder(shapes[std::string(label)]).u64(build).u8(1).u8(rules_version);
   }
 };
 

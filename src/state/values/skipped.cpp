@@ -40,6 +40,15 @@ Error skipped_error(std::string_view command, Index index) {
           detail::Cause::skipped_entry};
 }
 
+Error disputed_error(std::string_view command, Index index) {
+  return {Errc::command_failed,
+          fmt::format("the command {} of entry {} had no effect, because no majority of the members has computed the "
+                      "same for this call or an earlier one. The command was edited without a new version, is missing "
+                      "on a member, or is not deterministic. See `flotilla status`",
+                      command, index.value),
+          detail::Cause::dispute};
+}
+
 Error crashing_input_error(std::string_view command, Index index) {
   return {
       Errc::command_failed,

@@ -33,6 +33,8 @@ using SkippedEntries = std::set<EntryId>;
 
 /// The result of a skipped entry. Sessions and requests remember it, so it is the same on all members.
 Error skipped_error(std::string_view command, Index index);
+/// The result of an entry that has failed in a dispute.
+Error disputed_error(std::string_view command, Index index);
 /// The result of a later call with the same arguments.
 Error crashing_input_error(std::string_view command, Index index);
 

@@ -8,14 +8,14 @@ using namespace std::chrono_literals;
 
 TEST_SUITE_BEGIN("lib.health_disks");
 
-TEST_CASE("the leader must not fail while the followers have no room to apply commands") {
+TEST_CASE("calls wait while the followers have no room to apply commands") {
   Cluster cluster;
   for (const std::size_t follower : {1, 2}) {
     cluster[follower].refusing = Error(Errc::map_full, "MDB_MAP_FULL");
     cluster[follower].unwritten = Unwritten::database;
   }
   const Health health = assess(cluster.answers);
-  CHECK(health.condition == Condition::degraded);
+  CHECK(health.condition == Condition::unavailable);
   CHECK(health.may_fail == 0);
   CHECK(role_of(health.members[1]) == "map full");
   says(health, "b applies no commands");
@@ -115,18 +115,18 @@ TEST_CASE("a disk that fills is a warning hours before it is full") {
   says(assess(cluster.answers), "The disk of b is full in about 1 minute at this rate.");
 }
 
-TEST_CASE("a member whose database is full still counts for the majority while it stores entries") {
+TEST_CASE("a member whose database is full still stores entries, but confirms no answers") {
   Cluster cluster;
   cluster.stop(1);
   cluster[2].refusing = Error(Errc::disk_full, "no space");
   cluster[2].unwritten = Unwritten::database;
-  CHECK(assess(cluster.answers).condition == Condition::degraded);
+  CHECK(assess(cluster.answers).problems.at(0).kind == "unconfirmed");
   says(assess(cluster.answers), "c completes no calls, and will soon be unable to store new commands");
   cluster[0].progress[1].stalled = 3s;
-  CHECK(assess(cluster.answers).condition == Condition::unavailable);
+  CHECK(assess(cluster.answers).problems.at(0).kind == "too_few_store");
   cluster[0].progress[1].stalled = 0s;
   cluster[2].unwritten = Unwritten::log;
-  CHECK(assess(cluster.answers).condition == Condition::unavailable);
+  CHECK(assess(cluster.answers).problems.at(0).kind == "too_few_store");
 }
 
 TEST_CASE("the last voter that would accept commands as the leader must not fail") {

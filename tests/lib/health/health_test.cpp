@@ -619,13 +619,6 @@ TEST_CASE("advice names a member by its id if another one has the same address")
   says(assess(cluster.answers), "flotilla replace 0000000000000003 NEW_ADDRESS");
 }
 
-TEST_CASE("a dispute about the data comes before the advice to start a member") {
-  Cluster cluster;
-  cluster.stop(2);
-  cluster[1].diverged = Error(Errc::diverged, "no majority of the voters agrees", detail::Cause::dispute);
-  CHECK(assess(cluster.answers).problems.front().next.starts_with("Before you start, restart or empty any member"));
-}
-
 TEST_CASE("a cluster is not healthy while checkpoints fail") {
   Cluster cluster;
   cluster[1].cannot_checkpoint = Error(Errc::disk_full, "no inodes are free");

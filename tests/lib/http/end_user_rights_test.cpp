@@ -97,13 +97,14 @@ TEST_CASE("a member that lags runs nothing as the application for a user who has
   std::atomic<std::size_t> admitted = 0;
   const web::Routes routes = privileged_routes([&admitted](web::Request&) { ++admitted; });
   std::optional<WebSite> leader;
+  std::optional<WebSite> second;  // it makes a majority with the leader, so that the follower can lag
   std::optional<WebSite> follower;
   shop::Gate gate;
-  // Of two voters, the leader can be ahead only if it answers before the other one has confirmed.
-  leader.emplace(routes, store(), WebSite::Settings{.change = [](Options& all) { all.confirm_answers = false; }});
-  follower.emplace(
-      routes, store(gate.waiter()),
-      WebSite::Settings{.change = [](Options& all) { all.election_timeout = 60s; }, .join = leader->address()});
+  leader.emplace(routes, store());
+  const WebSite::Settings joining{.change = [](Options& all) { all.election_timeout = 60s; },
+                                  .join = leader->address()};
+  second.emplace(routes, store(), joining);
+  follower.emplace(routes, store(gate.waiter()), joining);
   const std::string ann = follower->sign_in(customers, "ann");
   REQUIRE(leader->db().call(hold()));
   REQUIRE(gate.holds(1));

@@ -238,13 +238,13 @@ TEST_CASE("routes: a follower that lags answers with old data only if the client
   routes.get("/api/own", web::anyone, [&](Request& request) { return request.as_application().query(wanted).value; });
   routes.post("/api/count", web::anyone, [](Request& request) { request.call(count_up()); });
   std::optional<Site> leader;
+  std::optional<Site> second;  // it makes a majority with the leader, so that the follower can lag
   std::optional<Site> follower;
   shop::Gate gate;
-  // Of two voters, the leader can be ahead only if it answers before the other one has confirmed.
-  leader.emplace(routes, HttpOptions(), [](Options& options) { options.confirm_answers = false; });
-  follower.emplace(
-      routes, HttpOptions(), [](Options& options) { options.election_timeout = 60s; }, counting(gate.waiter()),
-      leader->address());
+  leader.emplace(routes);
+  const auto never_campaigns = [](Options& options) { options.election_timeout = 60s; };
+  second.emplace(routes, HttpOptions(), never_campaigns, counting(), leader->address());
+  follower.emplace(routes, HttpOptions(), never_campaigns, counting(gate.waiter()), leader->address());
   const std::string index = header_of(leader->ask("POST", "/api/count"), "Flotilla-Index");
   REQUIRE(gate.holds(1));
   std::list<shop::Connection> current;

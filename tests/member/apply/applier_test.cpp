@@ -6,6 +6,7 @@
 #include <doctest/doctest.h>
 
 #include <lmdb.h>
+#include "support/confirmed.hpp"
 #include "support/options.hpp"
 
 #include "state/copies/snapshot.hpp"
@@ -92,8 +93,9 @@ TEST_CASE("if the disk or the map is full in the middle of a batch, the rest is 
                   {.applied = [](const auto&) {},
                    .full = [&](const std::optional<Error>& why) { full.push_back(why.has_value()); },
                    .failed = [](const Error& error) { FAIL(error.message()); }});
-  applier.submit({entry_of(1, raft::EntryType::session, SharedBytes(state::encode_session({NodeId{1}, 1, session}))),
-                  append(2, 1, "a"), append(3, 2, "b"), append(4, 3, "c")});
+  test::submit_confirmed(
+      applier, {entry_of(1, raft::EntryType::session, SharedBytes(state::encode_session({NodeId{1}, 1, session}))),
+                append(2, 1, "a"), append(3, 2, "b"), append(4, 3, "c")});
   transaction_is_full_in = 2;  // so that the batch needs two transactions
   commits_left = 1;
   scheduler.run_for(std::chrono::seconds(1));
@@ -106,7 +108,7 @@ TEST_CASE("if the disk or the map is full in the middle of a batch, the rest is 
     Done done([&](const Result<Bytes>&) { loop.post([&] { full_for_next_call.push_back(full.back()); }); });
     REQUIRE(calls.begin(1, done));
   }
-  applier.submit({append(5, 4, "d")});
+  test::submit_confirmed(applier, {append(5, 4, "d")});
   applier.retry();
   scheduler.run_for(std::chrono::seconds(1));
   CHECK(store->applied_index() == Index{5});
@@ -133,19 +135,18 @@ TEST_CASE("an installed snapshot ends exactly the calls that it includes, with t
   Applier applier(loop, loop, *store, calls, batches,
                   {.applied = [](Applier::Report) {}, .failed = [](const Error& error) { FAIL(error.message()); }});
   std::optional<Applier::Report> progress;
-  applier.install(directory, received, received.index,
-                  [&](Result<Applier::Report> done) { progress = std::move(done.value()); });
+  applier.install(directory, received, [&](Result<Applier::Report> done) { progress = std::move(done.value()); });
   scheduler.run_for(std::chrono::seconds(1));
   REQUIRE(progress);
-  CHECK(progress->applied_index == Index{4});
-  CHECK(progress->ended == std::vector<std::uint64_t>{1, 2});
-  REQUIRE(progress->session_outcomes.size() == 1);  // the snapshot includes the registration of the session
-  CHECK(progress->session_outcomes.front());
+  CHECK(progress->applied.index == Index{4});
+  CHECK(progress->ended.sequences == std::vector<std::uint64_t>{1, 2});
+  REQUIRE(progress->ended.session_outcomes.size() == 1);  // the snapshot includes the registration of the session
+  CHECK(progress->ended.session_outcomes.front());
   CHECK(results == std::vector<Bytes>{"a", "ab"});
   CHECK(calls.size() == 1);
 }
 
-TEST_CASE("if an entry cannot be applied, the reason is reported once and nothing more is applied (G3)") {
+TEST_CASE("if the program lacks the command of an entry, the applier says so, and applies nothing more (G3)") {
   const test::TempDir dir;
   auto directory = state::Directory::create(dir.path(), false).value();
   const auto store = test::open_store(directory.path());
@@ -153,17 +154,19 @@ TEST_CASE("if an entry cannot be applied, the reason is reported once and nothin
   testing::SimLoop loop(scheduler);
   const Options options = test::pending_limits(1000, 10);
   Calls calls(session, options);
-  std::vector<Error> faults;
+  std::optional<Error> lacking;
   const Options batches = test::batch_limits(1, 1000);
   Applier applier(loop, loop, *store, calls, batches,
-                  {.applied = [](Applier::Report) {}, .failed = [&](const Error& error) { faults.push_back(error); }});
-  applier.submit({entry_of(1, raft::EntryType::session, SharedBytes(state::encode_session({NodeId{1}, 1, session}))),
-                  test::command_entry(2, "no_such_command", {}, {session, 1}), append(3, 2, "a")});
+                  {.applied = [&](const Applier::Report& progress) { lacking = progress.lacking; },
+                   .failed = [](const Error& error) { FAIL(error.message()); }});
+  test::submit_confirmed(
+      applier, {entry_of(1, raft::EntryType::session, SharedBytes(state::encode_session({NodeId{1}, 1, session}))),
+                test::command_entry(2, "no_such_command", {}, {session, 1}), append(3, 2, "a")});
   scheduler.run_for(std::chrono::seconds(1));
-  applier.submit({append(4, 3, "b")});
+  test::submit_confirmed(applier, {append(4, 3, "b")});
   scheduler.run_for(std::chrono::seconds(1));
-  REQUIRE(faults.size() == 1);
-  CHECK(faults.front().message().find("no_such_command") != std::string::npos);
+  REQUIRE(lacking);
+  CHECK(lacking->message().find("no_such_command") != std::string::npos);
   CHECK(store->applied_index() == Index{1});
 }
 

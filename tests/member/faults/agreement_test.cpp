@@ -1,10 +1,9 @@
-// Members compare what their commands did. A member that differs from a majority gets its database from another one.
-// Three real members run in virtual time.
+// Members compare what their commands did. One that differs takes the majority's records, and one whose data is damaged gets its
+// database from another member. Three real members run in virtual time.
 #include <doctest/doctest.h>
 
 #include <map>
 
-#include "repair/doctor.hpp"
 #include "support/change_bytes.hpp"
 #include "support/supervised.hpp"
 
@@ -14,9 +13,7 @@ using namespace flotilla::sim;
 namespace {
 
 struct Agreeing : Supervised {
-  explicit Agreeing(std::size_t count = 3, std::uint64_t seed = 1, bool confirms_answers = true)
-      : Supervised(seed, count) {
-    for (const auto& member : all) member->options().confirm_answers = confirms_answers;
+  explicit Agreeing(std::size_t count = 3, std::uint64_t seed = 1) : Supervised(seed, count) {
     start_all();
     await_whole();
     for (std::size_t i = 0; i < count; ++i) {
@@ -34,6 +31,17 @@ struct Agreeing : Supervised {
   bool is_healed(std::size_t i) {
     return !all[i]->status().diverged && all[i]->status().snapshots_installed > 0 &&
            std::filesystem::exists(all[i]->options().data_dir / "quarantine" / "data.mdb");
+  }
+  /// Whether this member has been outvoted so often, and has caught up without a snapshot.
+  bool is_corrected(std::size_t i, std::uint64_t calls = 1) {
+    const Status status = all[i]->status();
+    return status.differing_commands.size() == 1 && status.differing_commands[0].outvoted == calls &&
+           status.applied_index == all[leader]->status().last_index && status.snapshots_installed == 0;
+  }
+  /// Does what a background check does when it finds damage.
+  void damage(std::size_t i) {
+    all[i]->member().storage().store().disk().record_damage(Error(Errc::damaged, "a page is malformed"));
+    REQUIRE(until(5s, [&] { return is_fenced(i); }));
   }
   /// Makes every command write a text that may depend on the member.
   void also_write(const std::function<std::string(std::size_t)>& text) {
@@ -57,87 +65,104 @@ struct Agreeing : Supervised {
 
 TEST_SUITE_BEGIN("member.agreement");
 
-TEST_CASE("under load, a member that differs is found within 2 seconds, and heals from the others (P8)") {
+TEST_CASE("a member that differs shows only the writes of the majority, and needs no snapshot (P8)") {
+  Agreeing members;
+  std::size_t wrong = members.follower;
+  SUBCASE("a follower") {}
+  SUBCASE("the leader") {
+    wrong = members.leader;
+  }
+  members.write(members.leader, 1);
+  members.scheduler.after_step = [&] {
+    const ReadTxn txn = members[wrong].member().read().value();
+    REQUIRE(txn.table("wrong").size() == 0);
+  };
+  members[wrong].misapply();
+  members.write(wrong, 100);
+  CHECK(members.until(1s, [&] { return members.is_corrected(wrong); }));
+  members.scheduler.after_step = {};
+  CHECK(members[members.leader].status().role == Role::leader);
+  members.check_equal();
+}
+
+TEST_CASE("the status names a command that has differed until a new build runs") {
   Agreeing members;
   members[members.follower].misapply();
   members.write(members.leader, 1);
-  const Duration begun = members.scheduler.now();
-  while (!members.is_fenced(members.follower)) {
-    REQUIRE(members.scheduler.now() - begun < 2s);
-    members.write(members.leader, 1);
-    members.scheduler.run_for(10ms);
+  members.scheduler.run_for(1s);
+  members[members.follower].kill();
+  members.start(members.follower);
+  members.write(members.follower, 1);
+  members.scheduler.run_for(1h);
+  REQUIRE(members.is_corrected(members.follower));
+  CHECK(members[members.follower].status().differing_commands[0].command == "append");
+  members.close(members.follower);
+  members[members.follower].options().build_id = "corrected";
+  members.start(members.follower);
+  members.write(members.follower, 1);
+  members.scheduler.run_for(1s);
+  CHECK(members[members.follower].status().differing_commands.empty());
+}
+
+TEST_CASE("a member that differs takes the record of an entry that the others have long published (P8)") {
+  Agreeing members;
+  members.write(members.leader, 1);
+  members.scheduler.run_for(100ms);
+  members[members.follower].kill();
+  const Index parting = members.write_entry();
+  for (int round = 0; round < 60; ++round) members.write(members.leader, 100);
+  bool is_gone = false;
+  SUBCASE("whose leader has kept the votes") {}
+  SUBCASE("and whose votes all have forgotten") {
+    for (const std::size_t i : {members.leader, 3 - members.leader - members.follower}) members.close(i);
+    members.start(members.leader);
+    members.start(3 - members.leader - members.follower);
   }
+  SUBCASE("or a snapshot if that record is gone") {
+    is_gone = true;
+    for (const std::size_t i : {members.leader, 3 - members.leader - members.follower}) {
+      members.close(i);
+      members[i].lose_redo_log();
+      members.start(i);
+    }
+  }
+  bool has_differed = false;
+  members[members.follower].set_also([&](WriteTxn& txn) {
+    if (txn.index() != parting) return;
+    has_differed = true;
+    static_cast<void>(txn.table("also").put("text", "wrong"));
+  });
+  members.start(members.follower);
+  members.write(members.follower, 1);
+  CHECK(has_differed);
+  CHECK(members[members.follower].status().snapshots_installed == (is_gone ? 1 : 0));
+  members.check_equal();
+}
+
+TEST_CASE("a damaged member serves no reads, and heals from the others") {
+  Agreeing members;
+  members.write(members.leader, 10);
+  members[members.leader].pause_copies(members.scheduler.now() + 60s);
+  members.damage(members.follower);
   members.scheduler.run_for(1ms);
   CHECK_FALSE(members.is_readable(members.follower));
-  const std::size_t before = members.history.succeeded();
   members.write(members.leader, 100);  // the two others go on
-  CHECK(members.history.succeeded() == before + 100);
-  REQUIRE(members.until(20s, [&] { return members.is_healed(members.follower); }));
+  REQUIRE(members.until(2min, [&] { return members.is_healed(members.follower); }));
   members.write(members.follower, 10);
   members.check_equal();
 }
 
-TEST_CASE("in an idle cluster, a member that differs is found within 5 seconds and healed (P8)") {
-  Agreeing members;
-  members.write(members.leader, 1);
-  members[members.follower].misapply();
-  members.write(members.leader, 1);
-  REQUIRE(members.until(5s, [&] { return members.is_fenced(members.follower); }));
-  const std::filesystem::path directory = members[members.follower].options().data_dir;
-  CHECK(repair::examine(directory, {.content = false}).diverged);
-  REQUIRE(members.until(20s, [&] { return members.is_healed(members.follower); }));
-  CHECK_FALSE(repair::examine(directory, {.content = false}).diverged);
-  members.check_equal();
-  CHECK(members.until(5s, [&] { return !members[members.leader].status().diverged; }));
-}
-
-TEST_CASE(
-    "a member that differs is found and healed although the others have long dropped their votes for that entry (P8)") {
-  Agreeing members;
-  members.write(members.leader, 1);
-  members[members.follower].kill();
-  const Index parting = members.write_entry();
-  for (int round = 0; round < 60; ++round) members.write(members.leader, 100);  // a member keeps 4,096 confirmed votes
-  bool has_differed = false;
-  members[members.follower].set_also([&](WriteTxn& txn) {
-    if (txn.index() == parting) has_differed = txn.table("also").put("text", "wrong").has_value();
-  });
-  members.start(members.follower);
-  REQUIRE(members.until(60s, [&] { return members.is_healed(members.follower); }));
-  CHECK(has_differed);
-  members.check_equal();
-}
-
-TEST_CASE("a member that was outvoted stays fenced after a restart, although no majority can confirm it any more") {
-  Agreeing members;
-  members.write(members.leader, 1);
-  members[members.follower].misapply();
-  members.write(members.leader, 1);
-  REQUIRE(members.until(5s, [&] { return members.is_fenced(members.follower); }));
-  for (std::size_t i = 0; i < 3; ++i) members[i].kill();
-  const auto found = repair::examine(members[members.follower].options().data_dir, {});
-  CHECK_FALSE(found.sound());
-  CHECK_FALSE(found.refused());
-  members.start(members.follower);
-  members.scheduler.run_for(1s);
-  CHECK(members.is_fenced(members.follower));
-  members.start(members.leader);
-  CHECK(members.until(60s, [&] { return members.is_healed(members.follower); }));
-}
-
-TEST_CASE("a leader that has forgotten a difference still does not leave the outvoted member as the only voter") {
+TEST_CASE("a new leader does not leave a fenced member as the only voter") {
   Agreeing members;
   const std::size_t wrong = members.follower;
   for (int relapse = 0; relapse < 9; ++relapse) {  // each one doubles the pause before the repair
     REQUIRE(members.until(10min, [&] { return !members[wrong].status().diverged; }));
-    members[wrong].misapply();
-    members.write(members.leader, 1);
-    REQUIRE(members.until(5s, [&] { return members.is_fenced(wrong); }));
+    members.damage(wrong);
   }
   for (std::size_t i = 0; i < 3; ++i) {
     if (i == wrong) continue;
     members.write(i, 1);
-    members.close(i);  // after a kill, its replay would compute the digests again
+    members.close(i);
     members.start(i);
     members.scheduler.run_for(5s);
   }
@@ -146,19 +171,6 @@ TEST_CASE("a leader that has forgotten a difference still does not leave the out
   members.scheduler.run_for(10s);
   REQUIRE(members.is_fenced(wrong));
   REQUIRE(members.is_whole());
-  // A restart must not make it look sound, not even until its first tick.
-  members.Supervised::leader().pause_copies(members.scheduler.now() + 1min);  // it would heal at once
-  for (int step = 1; step <= 2000; ++step) {
-    if (step % 200 == 0) {
-      members[wrong].kill();
-      members.start(wrong);
-    }
-    members.Supervised::leader().change(services::Change::configure({alone}), 2ms);
-    members.scheduler.run_for(2ms);
-  }
-  members.scheduler.run_for(1s);
-  REQUIRE(members.is_fenced(wrong));
-  CHECK(members.is_whole());
 }
 
 TEST_CASE("a command that depends on more than its arguments and its transaction is found (G4, P8)") {
@@ -184,8 +196,7 @@ TEST_CASE("a command that depends on more than its arguments and its transaction
     members.also_write([&](std::size_t i) { return is_other(i) ? "version 2" : "version 1"; });
   }
   members.write(members.leader, 1);
-  REQUIRE(members.until(5s, [&] { return members.is_fenced(members.follower); }));
-  REQUIRE(members.until(20s, [&] { return members.is_healed(members.follower); }));
+  REQUIRE(members.until(1s, [&] { return members.is_corrected(members.follower); }));
   members.check_equal();
 }
 
@@ -205,9 +216,10 @@ TEST_CASE("a value that was changed on the disk is found when a command uses it 
 TEST_CASE("a healed database is never ahead of the log") {
   Agreeing members;
   SimMember& wrong = members[members.follower];
-  wrong.misapply();
-  members.write(members.leader, 1);
-  REQUIRE(members.until(5s, [&] { return members.is_fenced(members.follower); }));
+  members.write(members.leader, 10);
+  members.scheduler.run_for(1min);  // takes a checkpoint
+  REQUIRE(test::change_bytes(wrong.options().data_dir / "state" / "data.mdb", "k10 10", "k90 10") > 0);
+  members.damage(members.follower);
   // The copy arrives, but the log gets nothing for a while.
   wrong.pause_disk(members.scheduler.now() + 3s);
   members.write(members.leader, 50);
@@ -222,8 +234,7 @@ TEST_CASE("a healed database is never ahead of the log") {
 TEST_CASE("a member keeps the last wrong database, but only while the disk has space") {
   Agreeing members;
   SimMember& member = members[members.follower];
-  member.misapply();
-  members.write(members.leader, 1);
+  members.damage(members.follower);
   REQUIRE(members.until(20s, [&] { return members.is_healed(members.follower); }));
   member.break_files({.at = 0, .from_then_on = true, .error = Errc::disk_full});
   members.write(members.leader, 1);
@@ -233,9 +244,9 @@ TEST_CASE("a member keeps the last wrong database, but only while the disk has s
   members.check_equal();
 }
 
-TEST_CASE("a leader that differs passes its leadership on and heals") {
+TEST_CASE("a damaged leader passes its leadership on and heals") {
   Agreeing members;
-  members[members.leader].misapply();
+  members.damage(members.leader);
   members.write(members.follower, 1);
   REQUIRE(members.until(30s, [&] { return members.is_healed(members.leader); }));
   CHECK(members[members.leader].status().role == Role::follower);
@@ -243,18 +254,17 @@ TEST_CASE("a leader that differs passes its leadership on and heals") {
   members.check_equal();
 }
 
-TEST_CASE("a leader that differs passes its leadership to a voter that does not") {
-  Agreeing members(5, 1, false);         // so that the call on that leader ends
+TEST_CASE("a damaged leader passes its leadership to a sound voter") {
+  Agreeing members(5);
   std::size_t first = members.follower;  // the one that the leader asks first
   for (std::size_t i = 0; i < 5; ++i) {
     if (i != members.leader && members[i].id() < members[first].id()) first = i;
   }
-  for (const std::size_t wrong : {members.leader, first}) {
+  for (const std::size_t wrong : {members.leader, first})
     members[wrong].pause_copies(members.scheduler.now() + 60s);  // so that it does not heal
-    members[wrong].misapply();
-  }
-  members.write(members.leader, 1);
-  REQUIRE(members.until(5s, [&] { return members.is_fenced(members.leader) && members.is_fenced(first); }));
+  members.damage(first);
+  members.scheduler.run_for(1s);
+  members.damage(members.leader);
   const auto leads = [&](const auto& member) { return member->status().role == Role::leader; };
   REQUIRE(members.until(5s, [&] {
     return !leads(members.all[members.leader]) && std::any_of(members.all.begin(), members.all.end(), leads);
@@ -262,18 +272,16 @@ TEST_CASE("a leader that differs passes its leadership to a voter that does not"
   CHECK(members[first].status().role != Role::leader);
 }
 
-TEST_CASE("a call on a member that differs gets its result when the member has healed") {
+TEST_CASE("a call on a damaged member gets its result when the member has healed") {
   Agreeing members;
-  members[members.follower].misapply();
-  members.write(members.leader, 1);
-  REQUIRE(members.until(5s, [&] { return members.is_fenced(members.follower); }));
+  members.damage(members.follower);
   members.write(members.follower, 1);
   CHECK(members.is_readable(members.follower));
   CHECK(members.until(1s, [&] { return members.is_healed(members.follower); }));
   members.check_equal();
 }
 
-TEST_CASE("a member that differs does not become leader if another voter can (P8)") {
+TEST_CASE("a damaged member does not become leader if another voter can (P8)") {
   for (std::uint64_t seed = 1; seed <= 16; ++seed) {
     CAPTURE(seed);
     Agreeing members(3, seed);
@@ -281,9 +289,7 @@ TEST_CASE("a member that differs does not become leader if another voter can (P8
     const std::size_t wrong = seed % 2 == 0 ? members.follower : third;
     const std::size_t right = seed % 2 == 0 ? third : members.follower;
     members[members.leader].pause_copies(members.scheduler.now() + 60s);  // so that it does not heal
-    members[wrong].misapply();
-    members.write(members.leader, 1);
-    REQUIRE(members.until(5s, [&] { return members.is_fenced(wrong); }));
+    members.damage(wrong);
     const auto leads = [&](std::size_t i) { return members[i].status().role == Role::leader; };
     if (seed <= 4) {
       members[members.leader].change(services::Change::transfer(std::nullopt), 10s);
@@ -296,25 +302,6 @@ TEST_CASE("a member that differs does not become leader if another voter can (P8
     REQUIRE(members.until(10s, [&] { return leads(right) || leads(wrong); }));
     CHECK(leads(right));
   }
-}
-
-TEST_CASE("without a majority and without confirmed answers, no member is fenced, and all say who differs and where") {
-  Agreeing members(2, 1, false);
-  members.warnings.clear();
-  members[0].misapply();
-  members.write(0, 1);
-  const auto known = [&] { return members[0].status().diverged && members[1].status().diverged; };
-  REQUIRE(members.until(5s, known));
-  members.scheduler.run_for(10s);
-  for (std::size_t i = 0; i < 2; ++i) {
-    const std::string message = members[i].status().diverged.value().message();
-    CHECK(mentions(message, members[0].address()));
-    CHECK(mentions(message, members[1].address()));
-    CHECK(mentions(message, std::to_string(members[0].misapplied().value)));
-    CHECK(members.is_readable(i));
-  }
-  CHECK(members.warnings.size() == 2);
-  members.write(0, 10);
 }
 
 TEST_CASE("a member of a cluster whose replay changes results starts without serving, and heals (P8)") {

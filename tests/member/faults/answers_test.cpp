@@ -1,6 +1,8 @@
 // A caller gets an answer only after a majority has computed the same writes. Real members run in virtual time.
 #include <doctest/doctest.h>
 
+#include <algorithm>
+#include <array>
 #include <memory>
 #include <optional>
 #include <string>
@@ -19,10 +21,9 @@ struct Stamping : Supervised {
   using Answer = std::shared_ptr<std::optional<Result<Bytes>>>;
 
   /// The first letter is that of the leader.
-  explicit Stamping(std::string of_members, bool last_confirms = true, bool others_confirm = true)
-      : Supervised(1, of_members.size()), letters(std::move(of_members)) {
+  explicit Stamping(std::string of_members) : Supervised(1, of_members.size()), letters(std::move(of_members)) {
     for (std::size_t i = 0; i < all.size(); ++i) {
-      all[i]->options().confirm_answers = i + 1 == all.size() ? last_confirms : others_confirm;
+      all[i]->options().on_crash = [] {};  // so that a start can tell a kill from a power loss
       all[i]->set_more_commands([this, i] {
         Commands more;
         more.add("quote", [this, i](WriteTxn&, const Args&) -> Result<Bytes> { return letters.substr(i, 1); });
@@ -43,10 +44,11 @@ struct Stamping : Supervised {
     REQUIRE(until([&] { return all[i]->status().role == Role::leader; }));
     scheduler.run_for(200ms);
   }
-  Answer begin(std::size_t through, std::string_view command, const std::string& request_id = {}) {
+  Answer begin(std::size_t through, std::string_view command, const std::string& request_id = {},
+               std::chrono::milliseconds timeout = 10s) {
     auto answer = std::make_shared<std::optional<Result<Bytes>>>();
     const Completion done = [answer](Result<Bytes> result) { *answer = std::move(result); };
-    all[through]->member().command(command, {}, member::Done(done), {.timeout = 10s, .request_id = request_id});
+    all[through]->member().command(command, {}, member::Done(done), {.timeout = timeout, .request_id = request_id});
     return answer;
   }
   Result<Bytes> call(std::size_t through, std::string_view command, const std::string& request_id = {}) {
@@ -60,12 +62,26 @@ struct Stamping : Supervised {
     REQUIRE(until([&] { return answer.has_value(); }));
     return *answer;
   }
-  /// Checks that the running members come to store this letter, and that they all answer calls.
-  void check_settled_on(const std::string& letter) {
+  std::optional<Bytes> stamp_on(std::size_t i) {
+    const ReadTxn txn = all[i]->member().read().value();
+    return txn.table("stamps").get("last").transform([](std::string_view letter) { return Bytes(letter); });
+  }
+  /// Commits a stamp, and kills the leader before it has heard another vote. Returns the entry.
+  state::EntryId inherit_stamp() {
+    for (std::size_t i = 1; i < all.size(); ++i) all[i]->pause_apply(scheduler.now() + 300ms);
+    begin(0, "stamp");
+    scheduler.run_for(200ms);
+    const state::EntryId entry = state::id_of(all[0]->core().unapplied_at(all[0]->core().last_index()));
+    all[0]->kill();
+    return entry;
+  }
+  /// Checks that the running members come to store this letter, and that they all answer calls without a snapshot.
+  void check_settled_on(const std::optional<Bytes>& letter) {
     for (std::size_t i = 0; i < all.size(); ++i) {
       if (!all[i]->running()) continue;
       write(i, 1);
-      CHECK(all[i]->member().read().value().table("stamps").get("last") == letter);
+      CHECK(stamp_on(i) == letter);
+      CHECK(all[i]->status().snapshots_installed == 0);
     }
   }
 
@@ -86,58 +102,118 @@ TEST_CASE("a caller on a member that differs gets the answer of the majority") {
   members.check_settled_on("b");
 }
 
-TEST_CASE("if all members differ, the log decides, and the status names the command") {
+TEST_CASE("if no majority agrees, the call fails, and the status names the command") {
   Stamping members("abc");
   for (std::size_t caller = 0; caller < 3; ++caller) {
-    CHECK(members.call(caller, "stamp") == "a");
-    members.check_settled_on("a");
+    const Duration begun = members.scheduler.now();
+    const Error error = members.call(caller, "stamp").error();
+    CHECK(members.scheduler.now() - begun < 300ms);
+    CHECK(error == Errc::command_failed);
+    CHECK(mentions(error.message(), "stamp"));
+    members.check_settled_on(std::nullopt);
   }
   members.scheduler.run_for(5s);
   for (const auto& member : members.all) {
-    CHECK(mentions(member->status().decision, "the command stamp of entry"));
-    CHECK_FALSE(member->status().unconfirmed);
-    CHECK_FALSE(member->status().diverged);
+    const Status status = member->status();
+    CHECK(mentions(status.decision, "the command stamp of entry"));
+    REQUIRE(status.differing_commands.size() == 1);
+    CHECK(status.differing_commands[0].failed == 3);
+    CHECK_FALSE(status.unconfirmed);
+    CHECK_FALSE(status.diverged);
   }
 }
 
-TEST_CASE("if two voters differ and the third is down, calls and reads wait with that cause") {
-  Stamping members("abc");
+TEST_CASE("two voters that differ go on while the third is down, and one decision fails all waiting calls") {
+  Stamping members("abb");
   members[2].kill();
-  const Error sent = members.call(0, "stamp").error();
-  CHECK(sent == Errc::outcome_unknown);
-  CHECK(is_dispute(sent));
-  CHECK(mentions(sent.message(), "the command stamp of entry"));
-  const Error refused = members.call(1, "stamp").error();
-  CHECK(refused == Errc::timeout);
+  const Duration begun = members.scheduler.now();
+  std::vector<Stamping::Answer> answers;
+  for (std::size_t i = 0; i < 50; ++i) answers.push_back(members.begin(i % 2, "stamp"));
+  members.write(1, 1);
+  REQUIRE(
+      members.until([&] { return std::ranges::all_of(answers, [](const auto& one) { return one->has_value(); }); }));
+  CHECK(members.scheduler.now() - begun < 4 * members[0].options().election_timeout);
+  for (const auto& answer : answers) CHECK((*answer)->error() == Errc::command_failed);
+  members.start(2);
+  members.check_settled_on(std::nullopt);
+}
+
+TEST_CASE("an inherited dispute waits for the silent voter, and calls and reads say so") {
+  Stamping members("abc");
+  const state::EntryId entry = members.inherit_stamp();
+  members.scheduler.run_for(10s);
+  const std::size_t leader = members[1].status().role == Role::leader ? 1 : 2;
+  const Error refused = members.call(leader, "quote").error();
   CHECK(is_dispute(refused));
+  CHECK(mentions(refused.message(), "the command stamp of entry"));
+  CHECK(mentions(refused.message(), "flotilla skip " + state::to_text(entry)));
   std::optional<Result<Index>> read;
-  members[0].member().barrier([&](Result<Index> reached) { read = std::move(reached); }, {});
+  members[leader].member().barrier([&](Result<Index> reached) { read = std::move(reached); }, {});
   REQUIRE(members.until([&] { return read.has_value(); }));
   CHECK(is_dispute(read->error()));
-  CHECK(members[0].status().decision.empty());
-  SUBCASE("until it returns") {
-    members.letters[2] = 'b';
-    members.start(2);
-    members.check_settled_on("b");
+  CHECK(members.stamp_on(leader) == std::nullopt);
+  CHECK_FALSE(members.ask(leader, services::Change::remove(members[0].id())));
+  CHECK(members[leader].status().decision.empty());
+  SUBCASE("until it returns with the vote that it had given") {
+    members.letters[0] = 'b';
   }
-  SUBCASE("until it returns with a third outcome, although the others have been restarted") {
-    for (const std::size_t i : {0U, 1U}) members.close(i);
-    members.start_all();
-    members.write(2, 1);
-    members.check_settled_on(std::string(members[2].member().read().value().table("stamps").get("last").value()));
+  SUBCASE("although the others are restarted with equal programs") {
+    members.letters = "bbb";
+    for (const std::size_t i : {1U, 2U}) members.close(i);
   }
-  SUBCASE("until an operator decides") {
-    CHECK(members.ask(0, services::Change::decide(members[2].id())).error() == Errc::invalid_argument);
-    CHECK(members.ask(0, services::Change::decide(members[1].id())));
-    members.check_settled_on("b");
-    members.start(2);
-    members.check_settled_on("b");
+  SUBCASE("until an operator skips it") {
+    CHECK(members.ask(leader, services::Change::skip(entry)));
+    members.check_settled_on(std::nullopt);
   }
+  for (std::size_t i = 0; i < 3; ++i) {
+    if (!members[i].running()) members.start(i);
+  }
+  members.check_settled_on(std::nullopt);
 }
 
-TEST_CASE("an operator cannot overrule members that agree") {
+TEST_CASE("an inherited entry is confirmed when the silent voter returns with the vote of another one") {
+  Stamping members("bbc");
+  members.inherit_stamp();
+  members.scheduler.run_for(10s);
+  members.letters[0] = 'c';
+  members.start(0);
+  members.check_settled_on("b");
+}
+
+TEST_CASE("a leader that is cut off shows nothing of what it has run, and drops it") {
   Stamping members("aaa");
-  CHECK(members.ask(1, services::Change::decide(members[1].id())).error() == Errc::invalid_argument);
+  for (const std::size_t i : {1U, 2U}) members.network.partition(members[0].host(), members[i].host());
+  const auto answer = members.begin(0, "stamp", {}, 1s);
+  members.scheduler.run_for(100ms);
+  CHECK(members[0].member().storage().store().machine().recorded_through() > members[0].status().applied_index);
+  CHECK(members.stamp_on(0) == std::nullopt);
+  members.scheduler.run_for(5s);
+  CHECK((*answer)->error() == Errc::outcome_unknown);
+  SUBCASE("while it runs") {}
+  SUBCASE("after a restart") {
+    members[0].kill();
+    members.start(0);
+    CHECK(members.stamp_on(0) == std::nullopt);
+  }
+  members.write(1, 1);
+  members.network.heal_all();
+  members.check_settled_on(std::nullopt);
+}
+
+TEST_CASE("a member refuses reads until it has what readers may have seen at its address") {
+  Stamping members("aaa");
+  CHECK(members.call(2, "stamp") == "a");
+  SUBCASE("after a power loss") {
+    members[2].lose_power([] { return false; });
+  }
+  SUBCASE("after the loss of its disk") {
+    members.lose_disk(2);
+  }
+  members.start(2);
+  members[2].pause_apply(members.scheduler.now() + 1s);
+  CHECK(members[2].member().read().error() == Errc::no_leader);
+  REQUIRE(members.until([&] { return members[2].member().read().has_value(); }));
+  CHECK(members.stamp_on(2) == "a");
 }
 
 TEST_CASE("an answer stays although one of its two voters is lost and the third has computed something else") {
@@ -168,83 +244,13 @@ TEST_CASE("after a power loss, a voter that is far behind takes the snapshot of 
   CHECK(members[2].status().snapshots_installed == 1);
 }
 
-TEST_CASE("a decision whose member is lost is superseded") {
-  Stamping members("abc");
-  members[0].pause_copies(members.scheduler.now() + 1min);
-  members.begin(0, "stamp");
-  REQUIRE(members.until([&] { return members[1].status().abstains && members[2].status().abstains; }));
-  members[0].kill();
-  members.write(1, 1);
-  const std::string letter(members[1].member().read().value().table("stamps").get("last").value());
-  CHECK(letter != "a");
-  members.network.heal_all();
-  members.start(0);
-  members.check_settled_on(letter);
-}
-
-TEST_CASE("the leader decides nothing that a member may have answered early") {
-  Stamping members("abc", false);
-  CHECK(members.call(2, "stamp") == "c");
-  members.scheduler.run_for(10s);
-  CHECK(members[0].status().decision.empty());
-  CHECK(members[0].status().unconfirmed);
-  CHECK(members.ask(0, services::Change::decide(members[2].id())));
-  members.check_settled_on("c");
-}
-
-TEST_CASE("a leader that an operator has overruled passes its data to nobody") {
-  Stamping members("abc", false, false);
-  CHECK(members.call(1, "stamp") == "b");
-  members.scheduler.run_for(5s);
-  const auto installed = members[2].status().snapshots_installed;
-  // Until the chosen member hears of the decision, the leader cannot hand over to it.
-  members.network.partition(members[0].host(), members[1].host());
-  CHECK(members.ask(0, services::Change::decide(members[1].id())));
-  members.scheduler.run_for(3s);
-  CHECK(members[2].status().snapshots_installed == installed);
-  members.network.heal_all();
-  members.check_settled_on("b");
-}
-
-TEST_CASE("a slow voter computes the data of the leader after an operator has overruled that") {
-  for (const bool confirms : {false, true}) {
-    for (const bool has_heard : {false, true}) {
-      CAPTURE(confirms);
-      CAPTURE(has_heard);
-      Stamping members("aba", confirms, confirms);
-      members[2].pause_apply(members.scheduler.now() + 5s);
-      members.begin(0, "stamp");
-      members.scheduler.run_for(4s);
-      const auto cut = [&] { members.network.partition(members[0].host(), members[1].host()); };
-      if (!has_heard) cut();
-      CHECK(members.ask(0, services::Change::decide(members[1].id())));
-      if (has_heard) REQUIRE(members.until([&] { return !members[1].status().decision.empty(); }));
-      cut();
-      members.scheduler.run_for(5s);
-      members.network.heal_all();
-      members.scheduler.run_for(5s);
-      // A member that has not heard of its choice gives up its data to the majority, so the operator must decide again.
-      if (!has_heard) CHECK(members.ask(0, services::Change::decide(members[0].id())));
-      members.check_settled_on(has_heard ? "b" : "a");
-    }
-  }
-}
-
-TEST_CASE("no voter leaves while the voters differ about an entry") {
-  Stamping members("abc");
-  members[2].kill();
-  members.begin(0, "stamp");
-  members.scheduler.run_for(3s);
-  CHECK_FALSE(members.ask(0, services::Change::remove(members[2].id())));
-  CHECK_FALSE(members.ask(0, services::Change::remove(members[1].id())));
-  CHECK(members[0].status().decision.empty());
-}
-
 TEST_CASE("a result that only a minority has computed reaches no caller with a request id") {
   Stamping members("abb");
-  CHECK(members.call(0, "quote", "order-17").error() == Errc::already_applied);
-  CHECK(members.call(1, "quote", "order-17") == "b");
-  CHECK(members.call(0, "quote", "order-17").error() == Errc::already_applied);
+  members.call(0, "quote").value();  // so that the next two calls are in flight together
+  const std::array early{members.begin(0, "quote", "order-17"), members.begin(0, "quote", "order-17")};
+  members.scheduler.run_for(1s);
+  for (const auto& answer : early) CHECK(answer->value() == "b");
+  for (const std::size_t caller : {0U, 1U, 0U}) CHECK(members.call(caller, "quote", "order-17") == "b");
   CHECK(members[0].status().snapshots_installed == 0);
 }
 

@@ -356,6 +356,7 @@ TEST_CASE("a timer that has changed on the leader's disk does not run on the oth
   const std::size_t follower = cluster.follower();
   for (std::size_t i = 0; i < 3; ++i) REQUIRE(cluster[i].command("time", {}).get());  // no session is registered later
   REQUIRE(cluster[leader].command("put_later", {"alice", "balance 100"}).get());
+  REQUIRE(cluster[leader].checkpoint().get());
   const std::filesystem::path file = cluster.options(leader).data_dir / "state" / "data.mdb";
   REQUIRE(change_bytes(file, std::string("\13\0\0\0balance 100", 15), changed) > 0);
   eventually([&] { return get(cluster[follower], "alice") != "(none)"; });
@@ -425,9 +426,11 @@ TEST_CASE("if no majority can decide between different data, the checksums do") 
   Cluster cluster(2);
   for (const std::size_t i : {0u, 1u}) put_balance(cluster[i]);
   REQUIRE(cluster[0].barrier().get());
+  REQUIRE(cluster[1].checkpoint().get());
   flip_balance(cluster.options(1).data_dir);
-  REQUIRE(cluster[0].command("append", {"alice", "0"}).get());
+  CHECK(cluster[0].command("append", {"alice", "0"}).get().error() == Errc::command_failed);
   eventually([&] { return is_repaired(cluster[1]); });
+  REQUIRE(cluster[1].command("append", {"alice", "0"}).get());
   CHECK(get(cluster[1], "alice") == "balance 1000");
   eventually([&] { return !cluster[0].status().diverged; });
 }

@@ -191,16 +191,26 @@ TEST_CASE("a subscriber that continues after a power loss begins with a view if 
   CHECK(first.get());
 }
 
-TEST_CASE("a subscriber that has heard wrong changes gets a view when it continues on another member") {
-  testing::Cluster cluster(commands(), {.options = {.confirm_answers = false}});
-  const std::size_t leader = *cluster.leader(), wrong = (leader + 1) % 3, other = (leader + 2) % 3;
+TEST_CASE("a subscriber on a member that is outvoted hears only the changes of the majority") {
+  testing::Cluster cluster(commands(), {.allow_differences = true});
+  const std::size_t wrong = *cluster.leader() == 2 ? 1 : 2;
   cluster.close(wrong);
   cluster.set_program(wrong, with_wrong_put());
   REQUIRE(cluster.start(wrong));
   REQUIRE(cluster.settle().has_value());
-  Listener warm, misled, informed, after_wrong, after_right;
+  Listener listener;
+  const Subscription subscription = cluster.subscribe(wrong, {.table = "t"}, listener.handler());
+  cluster.run_for(1s);
+  for (const char* const key : {"a", "b"}) REQUIRE(cluster.command(wrong, "put", {"t", key, "right"}));
+  cluster.run_for(1s);
+  CHECK(listener.heard == "view, a=right, b=right");
+}
+
+TEST_CASE("a subscriber whose position is not of this history gets a view") {
+  testing::Cluster cluster(commands());
+  const std::size_t leader = *cluster.leader(), other = (leader + 1) % 3;
+  Listener warm, informed, after_wrong, after_right;
   const Subscription first[] = {cluster.subscribe(other, {}, warm.handler()),
-                                cluster.subscribe(wrong, {.table = "t"}, misled.handler()),
                                 cluster.subscribe(leader, {.table = "t"}, informed.handler())};
   cluster.run_for(1s);
   SUBCASE("that has reached its position") {}
@@ -208,9 +218,9 @@ TEST_CASE("a subscriber that has heard wrong changes gets a view when it continu
     cluster.isolate(other);
   }
   REQUIRE(cluster.command(leader, "put", {"t", "k", "right"}));
-  REQUIRE(cluster.run_until([&] { return misled.heard == "view, k=wrong"; }));
-  const FeedPosition wrong_position = misled.position;
   cluster.run_for(100ms);
+  FeedPosition wrong_position = informed.position;
+  ++wrong_position.digest;
   const Subscription later[] = {
       cluster.subscribe(other, {.table = "t", .from = wrong_position}, after_wrong.handler()),
       cluster.subscribe(other, {.table = "t", .from = informed.position}, after_right.handler())};
@@ -237,33 +247,6 @@ TEST_CASE("a handler that stops in the middle of its changes can continue after 
   const Subscription continued = cluster.subscribe(0, {.from = middle}, rest.handler());
   cluster.run_for(1s);
   CHECK(rest.heard == "b=1, c=1");
-}
-
-TEST_CASE("a subscriber hears when the wrong database of its member was replaced, even if no command ran since") {
-  testing::Cluster cluster(commands(), {.options = {.confirm_answers = false}});
-  const std::size_t wrong = *cluster.leader() == 2 ? 1 : 2;
-  cluster.close(wrong);
-  cluster.set_program(wrong, with_wrong_put());
-  REQUIRE(cluster.start(wrong));
-  std::string value;
-  FeedPosition position;
-  const Subscription subscription = cluster.subscribe(wrong, {.table = "t"}, [&](const News& news) {
-    position = news.position;
-    if (news.view != nullptr) value = news.view->table("t").get("k").value_or("none");
-    for (const Event& event : news.events) value = event.value;
-  });
-  REQUIRE(cluster.command(0, "put", {"t", "k", "right"}));
-  CHECK(cluster.run_until([&] { return value == "wrong"; }));
-  FeedPosition misled = position;
-  CHECK(cluster.run_until([&] { return value == "right"; }));
-  // Only a subscriber that has seen the new database can continue from this index.
-  misled.index = position.index;
-  Listener before, after;
-  const Subscription later[] = {cluster.subscribe(wrong, {.table = "t", .from = misled}, before.handler()),
-                                cluster.subscribe(wrong, {.table = "t", .from = position}, after.handler())};
-  cluster.run_for(1s);
-  CHECK(before.heard == "view");
-  CHECK(after.heard.empty());
 }
 
 TEST_CASE("a subscriber that was too slow, or whose member got a copy of the database, starts again with a view") {

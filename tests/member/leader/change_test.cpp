@@ -3,7 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "base/codec.hpp"
-#include "member/apply/agreement.hpp"
+#include "member/apply/fenced_members.hpp"
 #include "schema/program.hpp"
 #include "support/led_core.hpp"
 #include "support/store_fixture.hpp"
@@ -144,35 +144,29 @@ TEST_CASE("a late list of all members does not undo what its caller has not seen
   CHECK(verdict({one, promoted}, {one}) == Verdict::appended);  // its own first step has added the learner
 }
 
-TEST_CASE("a learner whose data differs becomes a voter only after its repair") {
+TEST_CASE("a learner that waits for a copy becomes a voter only after its repair") {
   Leader leader(joining);
   leader.hear_from(joining.id);
-  testing::SimScheduler scheduler;
-  testing::SimLoop loop(scheduler);
-  member::Agreement agreement(loop, leader.core, {});
-  agreement.voted(joining.id, {Index{1}, 7});
-  const DigestAt right{Index{1}, 8};
-  agreement.voted(leader.core.id(), right);
+  member::FencedMembers fenced;
+  const auto set_fenced = [&](NodeId id, bool is_fenced) { fenced.set(id, is_fenced, leader.core.configuration()); };
+  set_fenced(joining.id, true);
   const member::LeaderView view{.core = leader.core,
                                 .store = *leader.store,
                                 .applied_index = leader.core.last_index(),
                                 .own_address = one.address,
                                 .time = 1,
-                                .agreement = &agreement};
+                                .fenced = &fenced};
   CHECK(member::carry_out(Change::promote(joining.id), view).verdict == Verdict::later);
-  CHECK_FALSE(member::upkeep(leader.core, *leader.store, one.address, &agreement));
+  CHECK_FALSE(member::upkeep(leader.core, *leader.store, one.address, &fenced));
   const ChangeAnswer alone = member::carry_out(Change::configure({promoted}), view);
   CHECK(alone.reason.message().find("wait for a repair") != std::string::npos);
-  agreement.voted(joining.id, right);
-  agreement.set_fenced(joining.id, true);
-  CHECK_FALSE(member::upkeep(leader.core, *leader.store, one.address, &agreement));
-  agreement.set_fenced(NodeId{8}, true);  // not in the configuration yet
-  agreement.set_fenced(joining.id, false);
-  CHECK(agreement.needs_repair(NodeId{8}));
-  CHECK(member::upkeep(leader.core, *leader.store, one.address, &agreement));
+  set_fenced(NodeId{8}, true);  // not in the configuration yet
+  set_fenced(joining.id, false);
+  CHECK(fenced.contains(NodeId{8}));
+  CHECK(member::upkeep(leader.core, *leader.store, one.address, &fenced));
 }
 
-TEST_CASE("a voter is not asked to lead while its data differs, or it lacks the log of the last attempt (P8)") {
+TEST_CASE("a voter is not asked to lead while it waits for a copy, or it lacks the log of the last attempt (P8)") {
   raft::Core core = test::core_of({one, two, promoted});
   core.campaign();
   test::write_all(core);
@@ -185,23 +179,18 @@ TEST_CASE("a voter is not asked to lead while its data differs, or it lacks the 
   test::write_all(core);
   const test::TempDir dir;
   const auto store = test::open_store(dir / "state");
-  testing::SimScheduler scheduler;
-  testing::SimLoop loop(scheduler);
-  member::Agreement agreement(loop, core, {});
-  const DigestAt right{Index{1}, 8};
-  agreement.voted(two.id, {Index{1}, 7});
-  agreement.voted(promoted.id, right);
-  agreement.voted(core.id(), right);
+  member::FencedMembers fenced;
+  fenced.set(two.id, true, core.configuration());
   member::Transfers transfers;
   const member::LeaderView view{.core = core,
                                 .store = *store,
                                 .applied_index = core.last_index(),
                                 .own_address = one.address,
                                 .time = 1,
-                                .agreement = &agreement,
+                                .fenced = &fenced,
                                 .transfers = &transfers};
   CHECK(member::carry_out(Change::transfer(two.id), view).verdict == Verdict::later);
-  agreement.voted(two.id, right);
+  fenced.set(two.id, false, core.configuration());
   transfers[two.id] = {core.term(), core.last_index().next()};
   CHECK(member::carry_out(Change::transfer(two.id), view).verdict == Verdict::later);
   transfers[two.id].index = core.last_index();

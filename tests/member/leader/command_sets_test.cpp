@@ -202,29 +202,21 @@ TEST_CASE("members that join after a command was changed get the data that it fi
   eventually([&] { return second.status().snapshots_installed == 1 && second.status().first_index > Index{1}; });
 }
 
-TEST_CASE("a member that closes applies all batches that it has held back") {
+TEST_CASE("a sole voter that closes applies all batches that it has committed") {
   test::TempDir dir;
   std::atomic<int> runs = 0;
-  const auto counts = [](std::atomic<int>* counter) {
-    return Commands().add("count", [counter](WriteTxn&, const Args&) -> Result<Bytes> {
-      if (counter != nullptr && ++*counter == 1) std::this_thread::sleep_for(100ms);  // so that close() is waiting
-      return Bytes();
-    });
+  const auto count = [&runs](WriteTxn&, const Args&) -> Result<Bytes> {
+    if (++runs == 2) std::this_thread::sleep_for(300ms);  // so that close() is waiting
+    return Bytes();
   };
-  DB leader = open_member(dir / "leader", "", counts(nullptr));
-  Options options = test::test_options(dir / "learner");
-  options.listen = "127.0.0.1:0";
-  options.bootstrap = false;
-  options.join = {leader.status().listen};
-  options.join_as_learner = true;
-  options.apply_interval = 1h;
+  Options options = test::test_options(dir / "alone");
   options.batch_bytes_max = 4096;  // each command is a batch
-  DB learner = DB::open(options, counts(&runs)).value();
-  REQUIRE(learner.barrier().get());
-  for (int i = 0; i < 10; ++i) REQUIRE(leader.command("count", {std::string(4096, 'x')}).get());
-  const Index last = leader.status().last_index;
-  eventually([&] { return std::min(learner.status().commit_index, learner.status().stable_index) >= last; });
-  REQUIRE(learner.close());
+  DB db = DB::open(options, Commands().add("count", count)).value();
+  REQUIRE(db.command("count", {}).get());
+  const Index last = db.status().last_index + 9;
+  for (int i = 0; i < 9; ++i) db.command("count", {std::string(4096, 'x')}, [](const Result<Bytes>&) {});
+  eventually([&] { return db.status().commit_index >= last; });
+  REQUIRE(db.close());
   CHECK(runs == 10);
 }
 

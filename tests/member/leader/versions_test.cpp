@@ -58,7 +58,7 @@ TEST_CASE("the cluster uses the newest version of a command that all voters have
   members.check_equal();
 }
 
-TEST_CASE("a member whose program lacks a command of its log gets the database from another member (G12)") {
+TEST_CASE("a member whose program lacks a command of its log takes the records of another member (G12)") {
   Upgraded members;
   members.upgrade();
   members.write(0, 20);
@@ -66,12 +66,8 @@ TEST_CASE("a member whose program lacks a command of its log gets the database f
   members.write(0, 20);
   members.all[1]->use_program(1);
   members.start(1);
-  const auto healed = [&] {
-    return members.all[1]->status().snapshots_installed > 0 && !members.all[1]->status().diverged;
-  };
-  if (!members.scheduler.run_until(healed, 10s)) members.fail_with("not healed");
-  CHECK_FALSE(std::filesystem::exists(members.all[1]->options().data_dir / "quarantine"));
   CHECK(members.version(1) == 1);
+  CHECK(members[1].status().snapshots_installed == 0);
   members.check_equal();
 }
 

@@ -4,6 +4,7 @@
 
 #include "member/apply/applier.hpp"
 #include "member/storage/compaction.hpp"
+#include "support/confirmed.hpp"
 #include "support/options.hpp"
 #include "support/store_fixture.hpp"
 #include "testing/files/faulty_file.hpp"
@@ -172,7 +173,7 @@ class Busy {
       entries.push_back(test::command_entry(last_, "put", {std::to_string(last_ * stride % keys), value}));
       entries.back().time = static_cast<std::uint64_t>(scheduler_.now() / 1us);
     }
-    applier_->submit(std::move(entries));
+    test::submit_confirmed(*applier_, std::move(entries));
   }
   void run_for(Duration time) {
     for (Duration passed{}; passed < time; passed += 20ms) {

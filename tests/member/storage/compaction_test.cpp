@@ -6,6 +6,7 @@
 
 #include "member/storage/checkpoints.hpp"
 #include "member/storage/compaction.hpp"
+#include "support/confirmed.hpp"
 #include "support/options.hpp"
 #include "support/store_fixture.hpp"
 #include "testing/files/memory_file.hpp"
@@ -227,7 +228,7 @@ struct Rig {
     log_writer.submit({1, raft::HardState{Term{1}, {}}, std::nullopt, {}, Index{}});
     scheduler.run_for(1s);  // a new term is always synced, and must not take the entries along
     log_writer.submit({.sequence = 2, .entries = entries, .commit_index = Index{40}});
-    applier.submit(entries);
+    test::submit_confirmed(applier, entries);
     scheduler.run_for(1s);
     compaction.begin([this](Result<void> result) { done = std::move(result); });
   }
@@ -312,7 +313,7 @@ TEST_CASE("a compaction ends although more and more commands are applied wheneve
     while (entries.size() < 10 + turns) entries.push_back(put_entry(++last));
     const log::Log::Write write{std::nullopt, entries, Index{last}};
     REQUIRE(rig.log->append({&write, 1}));
-    rig.applier.submit(std::move(entries));
+    test::submit_confirmed(rig.applier, std::move(entries));
     rig.scheduler.pause(&rig.loop, rig.scheduler.now() + 1ms);  // until the apply thread is idle
   }
   CHECK(*rig.done);
@@ -328,11 +329,12 @@ TEST_CASE("a snapshot that is installed during a compaction is kept, and later e
     ended = rig.step(steps);
     // Like an installed snapshot, this adds an entry that the log does not have.
     REQUIRE(rig.store->apply(std::vector{put_entry(41)}));
+    rig.applier.rewind({});
     rig.scheduler.run_for(1s);
     REQUIRE(rig.done);
     if (!*rig.done) CHECK(rig.done->error() == Errc::stopped);
     CHECK(rig.store->applied_index() == Index{41});
-    rig.applier.submit({put_entry(42)});
+    test::submit_confirmed(rig.applier, {put_entry(42)});
     rig.scheduler.run_for(1s);
     CHECK(rig.store->applied_index() == Index{42});
     CHECK(rig.store->read().value().table("t").get("k") == "42");
@@ -351,7 +353,7 @@ TEST_CASE("a copy in which a command had a different effect is not used, so a co
   while (!rig.copied()) REQUIRE_FALSE(rig.step(1));
   const std::vector<raft::Entry> more{command_entry(41, "count_calls", {})};
   rig.log_writer.submit({.sequence = 3, .entries = more, .commit_index = Index{41}});
-  rig.applier.submit(more);
+  test::submit_confirmed(rig.applier, more);
   rig.scheduler.run_for(1s);
   REQUIRE(rig.done);
   REQUIRE_FALSE(*rig.done);
@@ -393,7 +395,7 @@ TEST_CASE("a compaction that is aborted at any step leaves exactly one database"
     REQUIRE(rig.done);
     CHECK(rig.done->has_value() == ended);
     CHECK(rig.databases() == std::vector{rig.database_in_use()});
-    rig.applier.submit({put_entry(41)});
+    test::submit_confirmed(rig.applier, {put_entry(41)});
     rig.scheduler.run_for(1s);
     CHECK(rig.store->read().value().table("t").get("k") == "41");
   }

@@ -78,10 +78,10 @@ TEST_CASE("a member catches up although a snapshot includes entries that apply_i
   Members members([](MemberOptions& options) {
     short_log(options);
     options.apply_interval = 5s;
-    options.confirm_answers = false;
   });
   SimMember& leader = *members.leader();
-  SimMember& late = *members.follower();
+  SimMember& late = members.add_learner();
+  const std::uint64_t installed = late.snapshots_installed();
   members.write(leader, 10s);
   const Index was = late.status().applied_index;
   while (late.status().applied_index == was) members.write(leader, 20ms);
@@ -93,7 +93,7 @@ TEST_CASE("a member catches up although a snapshot includes entries that apply_i
   members.network.heal_all();
   members.write(leader, 10s);
   members.scheduler.run_for(10s);
-  CHECK(late.snapshots_installed() == 1);
+  CHECK(late.snapshots_installed() == installed + 1);
   CHECK_FALSE(late.status().fault);
   CHECK(late.status().applied_index == leader.status().applied_index);
 }

@@ -6,8 +6,7 @@
 
 namespace flotilla::sim::answers {
 
-std::string Checker::answered(std::uint64_t call, const Result<Bytes>& result, bool is_stable,
-                              const std::string& where) {
+std::string Checker::answered(std::uint64_t call, const Result<Bytes>& result, const std::string& where) {
   if (!result) {
     const bool took_effect = result.error() == Errc::already_applied;
     if (took_effect || result.error() == Errc::command_failed) claims_.push_back({call, took_effect, {}, where});
@@ -17,15 +16,27 @@ std::string Checker::answered(std::uint64_t call, const Result<Bytes>& result, b
   claims_.push_back({call, true, link, where});
   longest_ = std::max(longest_, link.length);
   const Bytes& first = results_.try_emplace(call, *result).first->second;
-  if (!is_stable || first == *result) return {};
+  if (first == *result) return {};
   return fmt::format("call {} has returned '{}', and then '{}' {}", call, first, *result, where);
 }
 
 std::string Checker::read(const Link& seen, std::uint64_t at_least, const std::string& where) {
-  if (seen.length > 0) claims_.push_back({seen.call, true, seen, "to a read " + where});
+  if (seen.length > 0) claims_.push_back({seen.call, true, seen, where});
   longest_ = std::max(longest_, seen.length);
   if (seen.length >= at_least) return {};
-  return fmt::format("a read {} has seen {} links, after a caller had seen {}", where, seen.length, at_least);
+  return fmt::format("the answer {} had {} links, after a caller had seen {}", where, seen.length, at_least);
+}
+
+std::string Checker::published(const DigestAt& state, const std::string& where) {
+  if (digests_.try_emplace(state.index, state.digest).first->second == state.digest) return {};
+  return fmt::format("the database {} differs from what was shown before for entry {}", where, state.index.value);
+}
+
+void Checker::take_back(Index first, std::uint64_t length, const std::set<std::uint64_t>& calls) {
+  digests_.erase(digests_.lower_bound(first), digests_.end());
+  std::erase_if(claims_, [&](const Claim& claim) { return calls.contains(claim.call); });
+  std::erase_if(results_, [&](const auto& result) { return calls.contains(result.first); });
+  longest_ = std::min(longest_, length);
 }
 
 std::string Checker::contradiction(const ReadTxn& txn) const {

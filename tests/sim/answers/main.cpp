@@ -19,8 +19,9 @@ using flotilla::sim::answers::World;
 constexpr std::uint64_t seeds_per_repetition = 20;
 /// So many seeds must reach everything in `required`, because they would otherwise prove little.
 constexpr std::uint64_t seeds_for_coverage = 40;
-constexpr std::array required = {"abstentions", "choices",          "disputed results", "failed entries", "reads",
-                                 "reopenings",  "successful calls", "retries",          "snapshots"};
+constexpr std::array required = {"crashed entries", "disputed entries", "events",         "hangs",
+                                 "held entries",    "lost_disk",        "outvoted calls", "reads",
+                                 "refused reads",   "successful calls", "retries",        "snapshots"};
 
 /// World catches the exception and reports it.
 [[noreturn]] void throw_broken(const char* expression, const char* file, int line) {
@@ -29,10 +30,10 @@ constexpr std::array required = {"abstentions", "choices",          "disputed re
 
 /// Returns whether the seed passes.
 bool run_seed(std::uint64_t seed, bool verbose, Counts& total, std::uint64_t& traces) {
-  World world(seed, {.verbose = verbose});
+  World world(seed, verbose);
   std::string failure = world.run();
   if (failure.empty() && seed % seeds_per_repetition == 0) {
-    World again(seed, {});
+    World again(seed, false);
     if (!again.run().empty() || again.trace() != world.trace()) failure = "a second run took a different course";
   }
   for (const auto& [what, count] : world.counts()) total[what] += count;
@@ -41,17 +42,6 @@ bool run_seed(std::uint64_t seed, bool verbose, Counts& total, std::uint64_t& tr
   fmt::print("seed {} FAILED: {}\n  {}\n  repeat it with: ./dev sim --answers --from {} --seeds 1 --verbose\n", seed,
              failure, world.plan(), seed);
   std::fflush(stdout);
-  return false;
-}
-
-/// Returns whether the checker finds an answer that was taken back, if members do not wait for votes.
-bool finds_weakness() {
-  for (std::uint64_t seed = 1; seed <= seeds_for_coverage; ++seed) {
-    const std::string failure = World(seed, {.is_weakened = true}).run();
-    if (!failure.starts_with("the answer for call")) continue;
-    fmt::print("seed {} has found it: {}\n", seed, failure);
-    return true;
-  }
   return false;
 }
 
@@ -66,12 +56,10 @@ int main(int count, char** values) {
     const std::string_view name = values[i];
     if (name == "--verbose") {
       verbose = true;
-    } else if (name == "--weakened") {
-      return finds_weakness() ? 0 : 1;
     } else if ((name == "--seeds" || name == "--from") && i + 1 < count) {
       (name == "--seeds" ? seeds : from) = std::stoull(values[++i]);
     } else {
-      fmt::print(stderr, "usage: answers_sim [--seeds N] [--from SEED] [--verbose] | --weakened\n");
+      fmt::print(stderr, "usage: answers_sim [--seeds N] [--from SEED] [--verbose]\n");
       return 2;
     }
   }

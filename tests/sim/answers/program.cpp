@@ -1,6 +1,7 @@
 #include "program.hpp"
 
 #include <sstream>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -9,7 +10,6 @@
 namespace flotilla::sim::answers {
 namespace {
 
-constexpr std::string_view links_table = "links";
 constexpr std::string_view last_table = "last";
 /// In microseconds. It is so coarse that some members read the same time and others do not.
 constexpr std::uint64_t clock_resolution = 2000;
@@ -40,21 +40,27 @@ Link Link::of(std::string_view text) {
   return link;
 }
 
-Commands program(unsigned build, testing::Machine& machine, std::size_t number) {
+Commands program(unsigned build, testing::Machine& machine, std::size_t number, std::function<void()> hangs) {
   Commands commands;
-  commands.add(std::string(command_name), [build, &machine, number](WriteTxn& txn, const Args& args) -> Result<Bytes> {
-    const Call call = Call::of(args);
-    const Link before = Link::of(txn.table(last_table).get("link").value_or(""));
-    std::uint64_t input = call.id;
-    if (call.mistake == Mistake::edited_write) input += build;
-    if (call.mistake == Mistake::clock) input += machine.wall_clock() / clock_resolution;
-    const std::string link = Link{call.id, before.length + 1, Random(before.hash + input).next()}.text();
-    txn.table(links_table).put(std::to_string(call.id), link);
-    if (crashes(call, build, number)) machine.crash();
-    if (call.mistake == Mistake::edited_check && call.victims == build) return fail(Errc::command_failed, "refused");
-    txn.table(last_table).put("link", link);
-    return call.mistake == Mistake::edited_result ? fmt::format("{} of build {}", link, build) : link;
-  });
+  commands.add(std::string(command_name),
+               [build, &machine, number, hangs = std::move(hangs)](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+                 const Call call = Call::of(args);
+                 const Link before = Link::of(txn.table(last_table).get("link").value_or(""));
+                 std::uint64_t input = call.id;
+                 if (call.mistake == Mistake::edited_write) input += build;
+                 if (call.mistake == Mistake::clock) input += machine.wall_clock() / clock_resolution;
+                 const std::string link = Link{call.id, before.length + 1, Random(before.hash + input).next()}.text();
+                 txn.table(links_table).put(std::to_string(call.id), link);
+                 if (crashes(call, build, number)) machine.crash();
+                 if (call.mistake == Mistake::hangs_some && (call.victims >> number) % 2 == 1) {
+                   hangs();
+                   machine.hang();
+                 }
+                 if (call.mistake == Mistake::edited_check && call.victims == build)
+                   return fail(Errc::command_failed, "refused");
+                 txn.table(last_table).put("link", link);
+                 return call.mistake == Mistake::edited_result ? fmt::format("{} of build {}", link, build) : link;
+               });
   return commands;
 }
 

@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,13 +24,17 @@ enum class Mistake : std::uint8_t {
   edited_result,  ///< the builds write the same, but return different results
   clock,          ///< writes what the member's clock shows
   crashes_all,
-  crashes_some,  ///< crashes the machines that Call::victims has as bits
-  crashes_build  ///< crashes the build Call::victims
+  crashes_some,   ///< crashes the machines that Call::victims has as bits
+  crashes_build,  ///< crashes the build Call::victims
+  hangs_some      ///< never returns on the machines that Call::victims has as bits
 };
-inline constexpr std::array<std::string_view, 8> mistake_names = {
-    "none", "edited_write", "edited_check", "edited_result", "clock", "crashes_all", "crashes_some", "crashes_build"};
+inline constexpr std::array<std::string_view, 9> mistake_names = {"none",          "edited_write",  "edited_check",
+                                                                  "edited_result", "clock",         "crashes_all",
+                                                                  "crashes_some",  "crashes_build", "hangs_some"};
 inline constexpr unsigned builds = 3;
 inline constexpr std::string_view command_name = "append";
+/// Has the link of each call.
+inline constexpr std::string_view links_table = "links";
 
 struct Call {
   std::uint64_t id = 0;
@@ -52,8 +57,8 @@ struct Link {
   friend bool operator==(const Link&, const Link&) = default;
 };
 
-/// Returns the commands of one build, for the machine with this number.
-Commands program(unsigned build, testing::Machine& machine, std::size_t number);
+/// Returns the commands of one build, for the machine with this number. They call `hangs` before they hang.
+Commands program(unsigned build, testing::Machine& machine, std::size_t number, std::function<void()> hangs);
 /// The newest link; its length is 0 if there is none.
 Link last_link(const ReadTxn& txn);
 std::optional<Link> link_of(const ReadTxn& txn, std::uint64_t call);

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "flotilla/event.hpp"
+#include "state/values/decision.hpp"
 
 namespace flotilla::sim::answers {
 namespace {
@@ -15,8 +16,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration faulty_time = 25s;
-/// A member whose data has differed often waits for up to ten minutes before it asks for another snapshot.
-constexpr Duration healing_limit = 15min;
+constexpr Duration healing_limit = 1min;
 constexpr unsigned crashes_max = 100;
 
 std::string host_name(std::size_t number) {
@@ -25,7 +25,7 @@ std::string host_name(std::size_t number) {
 
 }  // namespace
 
-World::World(std::uint64_t seed, const Settings& settings) : settings_(settings), scheduler_(seed) {
+World::World(std::uint64_t seed, bool verbose) : verbose_(verbose), scheduler_(seed) {
   network_.tap = [this](std::uint64_t socket, std::string_view bytes) { trace_.sent(scheduler_.now(), socket, bytes); };
   constexpr std::array<std::size_t, 8> sizes = {1, 2, 3, 3, 3, 3, 5, 5};
   voters_ = sizes.at(scheduler_.below(sizes.size()));
@@ -38,19 +38,14 @@ World::World(std::uint64_t seed, const Settings& settings) : settings_(settings)
   for (std::size_t i = 0; i < fault_names.size(); ++i) {
     if (scheduler_.chance(share_of_faults)) faults_.push_back(static_cast<Fault>(i));
   }
-  // Few decisions can be reopened, so some runs aim at that.
+  // Few disputes are inherited from another leader, so some runs aim at that.
   if (scheduler_.chance(0.1)) {
     voters_ = 3;
     mistakes_ = {Mistake::edited_write, Mistake::clock};
-    faults_ = {Fault::lost_choice};
+    faults_ = {Fault::lost_leader};
   }
   mistake_rate_ = scheduler_.chance(0.3) ? 0.2 : 0.03;
   trailing_entries_ = scheduler_.chance(0.5) ? 8 : 10'000;
-  if (!settings.is_weakened) return;
-  // Such a cluster makes no decisions, so two of its members must always agree.
-  voters_ = 3;
-  mistakes_ = {Mistake::edited_check};
-  faults_.clear();
 }
 
 std::string World::plan() const {
@@ -67,7 +62,7 @@ void World::broken(const std::string& what) {
 }
 
 void World::tell(const std::string& what) const {
-  if (settings_.verbose) fmt::print("{:10.6f} {}\n", std::chrono::duration<double>(scheduler_.now()).count(), what);
+  if (verbose_) fmt::print("{:10.6f} {}\n", std::chrono::duration<double>(scheduler_.now()).count(), what);
 }
 
 std::string World::where(const Host& host) const {
@@ -89,7 +84,7 @@ World::Host& World::add_host() {
   options.disk_delay = scheduler_.chance(0.2) ? Duration(20ms) : Duration(200us);
   options.apply_delay = scheduler_.chance(0.2) ? Duration(20ms) : Duration(100us);
   options.batch_entries_max = 1 + scheduler_.below(16);
-  options.confirm_answers = !settings_.is_weakened;
+  if (scheduler_.chance(0.1)) options.write_buffer_bytes = 0;
   options.trailing_entries = trailing_entries_;
   options.checkpoint_interval = scheduler_.chance(0.5) ? 1s : 10s;
   options.log_sink = [this, &host](LogLevel, std::string_view line) {
@@ -110,10 +105,12 @@ void World::start(Host& host) {
   host.started_at = scheduler_.now();
   tell(fmt::format("{} starts with build {}", host.machine->host(), host.build));
   const unsigned crashes = host.crashes;
-  const auto started = host.machine->start(program(host.build, *host.machine, host.number));
+  const auto started =
+      host.machine->start(program(host.build, *host.machine, host.number, [this, &host] { hangs(host); }));
   if (started) {
     host.id = host.machine->member().storage().identity().node_id;
-    if (host.machine->member().storage().abstention()) count("abstentions");
+    if (host.machine->member().storage().inherited().held) count("held entries");
+    if (scheduler_.chance(0.5)) subscribe(host);
   } else if (started.error() == Errc::removed) {
     host.is_removed = true;
   } else if (host.crashes == crashes) {
@@ -135,6 +132,15 @@ void World::crashed(Host& host) {
   host.crashes = scheduler_.now() - host.started_at > 5s ? 1 : host.crashes + 1;
   if (host.crashes > crashes_max) broken(fmt::format("the crashes {} do not end", where(host)));
   start_later(host, scheduler_.between(20ms, 300ms));
+}
+
+/// A supervisor kills the process after a while.
+void World::hangs(Host& host) {
+  tell(host.machine->host() + " hangs");
+  count("hangs");
+  later(scheduler_.between(100ms, 4s), [&host, started_at = host.started_at] {
+    if (host.running() && host.started_at == started_at) host.machine->kill();
+  });
 }
 
 World::Host* World::leader() {
@@ -176,15 +182,20 @@ std::string World::describe_members() {
   return text;
 }
 
-/// Notices decisions when they are committed.
-void World::watch_decisions() {
+/// Checks each state that a member publishes, and counts the decisions.
+void World::watch() {
   for (const auto& host : hosts_) {
-    if (!host->machine->is_loop(scheduler_.last_actor())) continue;
-    const raft::Core& core = host->machine->member().core();
-    if (core.role() != Role::leader) return;
+    if (!host->running()) continue;
+    const member::Member& member = host->machine->member();
+    const state::Store& store = member.storage().store();
+    if (!store.unreadable() && std::exchange(host->published, store.applied_index()) != store.applied_index())
+      broken(checker_.published({store.applied_index(), store.applied().digest}, where(*host)));
+    const raft::Core& core = member.core();
+    if (!host->machine->is_loop(scheduler_.last_actor()) || core.role() != Role::leader) continue;
     for (const raft::Entry& entry : core.unapplied(raft::EntryType::noop)) {
       const auto decision = entry.index <= core.commit_index() ? state::decision_in(entry) : std::nullopt;
-      if (decision && decisions_.insert(entry.index).second) decided(*decision);
+      if (decision && decision->fails_entries() && decisions_.insert(entry.index).second)
+        count(decision->kind == state::Decision::Kind::fail ? "crashed entries" : "disputed entries");
     }
   }
 }
@@ -192,7 +203,7 @@ void World::watch_decisions() {
 void World::run_until(const std::function<bool()>& done, Duration limit, const std::string& otherwise) {
   const Duration end = scheduler_.now() + limit;
   for (Duration look_at{}; failure_.empty() && scheduler_.step();) {
-    watch_decisions();
+    watch();
     if (scheduler_.now() < look_at) continue;
     look_at = scheduler_.now() + 50ms;
     if (done()) return;
@@ -238,6 +249,8 @@ void World::check_final_history() {
     const auto txn = host->machine->member().read();
     if (!txn) return broken(fmt::format("the last read {} has failed: {}", where(*host), txn.error().message()));
     broken(checker_.contradiction(*txn));
+    for (const Status::DifferingCommand& differing : host->machine->status().differing_commands)
+      counts_["outvoted calls"] += differing.outvoted;
     hashes.insert(last_link(*txn).hash);
     trace_.add(txn->digest());
   }

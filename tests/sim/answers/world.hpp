@@ -1,5 +1,5 @@
-// One run of a cluster whose program has mistakes (docs/design.md, "Confirmed answers"). Every answer must belong to the final
-// history, and calls must succeed again once the faults have ended. The seed decides everything.
+// One run of a cluster whose program has mistakes (docs/design.md, "Confirmed answers"). Every answer, read and event must belong to
+// the final history, and calls must succeed again once the faults have ended. The seed decides everything.
 #pragma once
 
 #include <cstdint>
@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "checker.hpp"
+#include "flotilla/feed.hpp"
 #include "program.hpp"
 #include "sim/trace.hpp"
-#include "state/values/decision.hpp"
 #include "testing/machine.hpp"
 #include "testing/temp_dir.hpp"
 
@@ -26,25 +26,23 @@ enum class Fault : std::uint8_t {
   power_loss,
   pause,
   partition,
-  outage,       ///< a member stays down for so long that an operator may have to act
-  lost_choice,  ///< kills the member whose data a decision has just chosen
+  outage,  ///< a member stays down for so long that an operator may have to act
+  lost_disk,
+  lost_leader,  ///< kills the leader soon after a call with a mistake, and keeps it down as in an outage
   transfer,
   growth,
   removal
 };
-inline constexpr std::array<std::string_view, 10> fault_names = {
-    "kill", "close", "power_loss", "pause", "partition", "outage", "lost_choice", "transfer", "growth", "removal"};
+inline constexpr std::array<std::string_view, 11> fault_names = {"kill",      "close",  "power_loss", "pause",
+                                                                 "partition", "outage", "lost_disk",  "lost_leader",
+                                                                 "transfer",  "growth", "removal"};
 
 /// How often things have happened, by their names.
 using Counts = std::map<std::string, std::uint64_t, std::less<>>;
 
 class World {
  public:
-  struct Settings {
-    bool verbose = false;
-    bool is_weakened = false;  ///< members answer without a confirmation, which must be found
-  };
-  World(std::uint64_t seed, const Settings& settings);
+  World(std::uint64_t seed, bool verbose);
   /// Returns what went wrong, or an empty text.
   std::string run();
   std::string plan() const;
@@ -62,13 +60,15 @@ class World {
     Duration started_at{};
     Duration down_until{};  ///< no supervisor starts it before
     bool is_removed = false;
+    std::uint64_t seen = 0;  ///< the most links that a read has shown here
+    Index published;         ///< as last checked
+    Subscription subscription;
 
     bool running() const { return machine->running(); }
   };
   struct Request {
     Call call;
     bool is_named = false;
-    std::uint64_t snapshots = 0;  ///< how many had been installed when it was first sent
   };
 
   // world.cpp
@@ -77,7 +77,8 @@ class World {
   void start_later(Host& host, Duration delay);
   void crashed(Host& host);
   void run_until(const std::function<bool()>& done, Duration limit, const std::string& otherwise);
-  void watch_decisions();
+  void hangs(Host& host);
+  void watch();
   void recover();
   bool is_settled();
   void check_final_history();
@@ -91,14 +92,17 @@ class World {
   void send(Host& host, const Request& request);
   void answered(const Host& host, const Request& request, const Result<Bytes>& result);
   void read(Host& host);
+  void read_locally(Host& host, std::uint64_t at_least);
+  void subscribe(Host& host);
 
   // world_faults.cpp
   void cause_faults();
   bool strike(Fault fault, Host& host);
   bool may_lose_power(Host& host);
-  void decided(const state::Decision& decision);
+  bool may_lose_disk(const Host& host);
+  void lose_leader_soon();
   void act_as_operator();
-  void decide(Host& leader);
+  void skip(Host& leader);
 
   Host& any() { return *hosts_[scheduler_.below(hosts_.size())]; }
   void later(Duration delay, Task task) { scheduler_.at(scheduler_.now() + delay, nullptr, std::move(task)); }
@@ -108,7 +112,7 @@ class World {
   void tell(const std::string& what) const;
   std::string where(const Host& host) const;
 
-  const Settings settings_;
+  const bool verbose_;
   testing::TempDir directory_;
   Trace trace_;
   testing::SimScheduler scheduler_;

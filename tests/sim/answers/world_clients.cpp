@@ -1,4 +1,4 @@
-// Calls, their retries, and linearizable reads.
+// Calls, their retries, reads and subscriptions.
 #include <utility>
 
 #include <fmt/format.h>
@@ -17,7 +17,7 @@ void World::act_as_client() {
   Host& host = any();
   if (!host.running()) return;
   if (scheduler_.chance(0.3)) return read(host);
-  send(host, {.call = draw_call(), .is_named = scheduler_.chance(0.6), .snapshots = counts_["snapshots"]});
+  send(host, {.call = draw_call(), .is_named = scheduler_.chance(0.6)});
 }
 
 Call World::draw_call() {
@@ -26,7 +26,9 @@ Call World::draw_call() {
   call.mistake = mistakes_[scheduler_.below(mistakes_.size())];
   // Each crashing call costs the cluster seconds, so at the high rate it would do nothing else.
   if (call.mistake >= Mistake::crashes_all && !scheduler_.chance(0.03 / mistake_rate_)) return {.id = call.id};
-  call.victims = call.mistake == Mistake::crashes_some ? scheduler_.below(256) : scheduler_.below(builds);
+  call.victims = call.mistake == Mistake::crashes_some || call.mistake == Mistake::hangs_some
+                     ? scheduler_.below(256)
+                     : scheduler_.below(builds);
   return call;
 }
 
@@ -37,6 +39,7 @@ void World::send(Host& host, const Request& request) {
   if (request.call.mistake != Mistake::none) {
     tell(fmt::format("call {} {}: {} {}", request.call.id, where(host),
                      mistake_names.at(static_cast<std::size_t>(request.call.mistake)), request.call.victims));
+    lose_leader_soon();
   }
   Completion done([this, &host, request](const Result<Bytes>& result) { answered(host, request, result); });
   host.machine->member().command(command_name, views, member::Done(std::move(done)), {.timeout = 5s, .request_id = id});
@@ -52,27 +55,36 @@ void World::send(Host& host, const Request& request) {
 
 void World::answered(const Host& host, const Request& request, const Result<Bytes>& result) {
   if (result) count("successful calls");
-  if (!result && result.error() == Errc::already_applied) count("disputed results");
-  // Results are not part of the digest, so a snapshot can replace the result of a majority with that of its sender.
-  const bool is_stable = request.call.mistake != Mistake::edited_result || request.snapshots == counts_["snapshots"];
-  broken(checker_.answered(request.call.id, result, is_stable, where(host)));
+  broken(checker_.answered(request.call.id, result, where(host)));
 }
 
-/// Reads as DB::read() does.
+/// A read after a barrier sees all that any caller has seen. One without sees at least what was read at this address before.
 void World::read(Host& host) {
-  member::Member& member = host.machine->member();
-  const auto reached = [this, &host, &member, at_least = checker_.longest()](const Result<Index>& index) {
-    if (!index) return;
-    const auto txn = member.read();
-    if (!txn) return;
-    const auto confirmed = [this, &host, at_least, seen = last_link(*txn)](const Result<void>& done) {
-      if (!done) return;
-      count("reads");
-      broken(checker_.read(seen, at_least, where(host)));
-    };
-    member.when_confirmed({txn->index(), txn->digest()}, confirmed, {.timeout = 5s});
+  read_locally(host, host.seen);
+  const auto reached = [this, &host, at_least = checker_.longest()](const Result<Index>& index) {
+    if (index) read_locally(host, std::min(at_least, checker_.longest()));
   };
-  member.barrier(reached, {.timeout = 5s});
+  host.machine->member().barrier(reached, {.timeout = 5s});
+}
+
+void World::read_locally(Host& host, std::uint64_t at_least) {
+  const auto txn = host.machine->member().read();
+  count(txn ? "reads" : "refused reads");
+  if (!txn) return;
+  const Link seen = last_link(*txn);
+  host.seen = seen.length;
+  broken(checker_.read(seen, at_least, "to a read " + where(host)));
+}
+
+void World::subscribe(Host& host) {
+  host.subscription =
+      host.machine->member().subscribe({.table = std::string(links_table)}, [this, &host](const News& news) {
+        broken(checker_.published({news.position.index, news.position.digest}, "of a subscriber " + where(host)));
+        for (const Event& event : news.events) {
+          count("events");
+          broken(checker_.read(Link::of(event.value), 0, "to a subscriber " + where(host)));
+        }
+      });
 }
 
 }  // namespace flotilla::sim::answers

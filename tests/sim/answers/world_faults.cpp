@@ -1,10 +1,8 @@
 // The faults around the members, and the operator.
 #include <algorithm>
-#include <iterator>
 
 #include <fmt/format.h>
 
-#include "state/apply/own_votes.hpp"
 #include "state/values/payload.hpp"
 #include "world.hpp"
 
@@ -17,15 +15,9 @@ constexpr std::size_t hosts_max = 7;
 /// The operator acts once the status has asked for that for so long. It leaves the leader time for its own decisions.
 constexpr Duration operator_patience = 10s;
 
-/// Whether a voter has been removed since the last confirmed entry. It may have helped to confirm the next one.
-bool has_lost_voter(const member::Member& leader) {
-  state::OwnVotes::Copy own;
-  leader.storage().store().machine().votes().update(own);
-  const auto later = own.configurations->upper_bound(own.confirmed);
-  if (later == own.configurations->begin()) return false;
-  return std::ranges::any_of(std::prev(later)->second.members, [&](const MemberInfo& line) {
-    return line.voter && !leader.core().configuration().contains(line.id);
-  });
+std::optional<Call> call_in(const raft::Entry& entry) {
+  const auto call = entry.type == raft::EntryType::command ? state::decode_command(entry.payload.view()) : std::nullopt;
+  return call && call->name == command_name ? std::optional(Call::of(Args(call->args))) : std::nullopt;
 }
 
 }  // namespace
@@ -71,7 +63,13 @@ bool World::strike(Fault fault, Host& host) {
       machine.kill();
       start_later(host, 2 * operator_patience);
       return true;
-    case Fault::lost_choice: return false;  // see decided()
+    case Fault::lost_disk:
+      if (!may_lose_disk(host)) return false;
+      machine.kill();
+      machine.erase_disk();
+      host.id = {};
+      break;
+    case Fault::lost_leader: return false;  // see lose_leader_soon()
     case Fault::transfer: change(services::Change::transfer(std::nullopt)); return true;
     case Fault::growth:
       if (hosts_.size() >= hosts_max) return false;
@@ -84,7 +82,7 @@ bool World::strike(Fault fault, Host& host) {
 }
 
 /// A power loss can take a member's newest votes with it. The member then runs those entries again, so a mistake in one of them
-/// may change a vote, or crash a member that is no longer allowed to abstain. These are known limits.
+/// may change a vote. That is a known limit.
 bool World::may_lose_power(Host& host) {
   const datadir::DataDir& storage = host.machine->member().storage();
   Index next = storage.store().disk().last_checkpoint().index.next();
@@ -92,30 +90,37 @@ bool World::may_lose_power(Host& host) {
     const auto entries = storage.log().read(next, 1U << 20);
     if (!entries) return false;
     for (const raft::Entry& entry : *entries) {
-      const auto call =
-          entry.type == raft::EntryType::command ? state::decode_command(entry.payload.view()) : std::nullopt;
-      if (call && call->name == command_name && Call::of(Args(call->args)).mistake != Mistake::none) return false;
+      if (call_in(entry).value_or(Call()).mistake != Mistake::none) return false;
     }
     next = entries->back().index.next();
   }
   return true;
 }
 
-void World::decided(const state::Decision& decision) {
-  using Kind = state::Decision::Kind;
-  count(decision.kind == Kind::reopen ? "reopenings" : decision.kind == Kind::fail ? "failed entries" : "choices");
-  if (decision.kind != Kind::choose || decision.is_by_operator || is_recovering_ ||
-      std::ranges::count(faults_, Fault::lost_choice) == 0 || scheduler_.chance(0.5))
-    return;
-  later(scheduler_.between(0ms, scheduler_.chance(0.5) ? Duration(1ms) : Duration(200ms)),
-        [this, id = decision.member] {
-          const auto chosen = std::ranges::find(hosts_, id, &Host::id);
-          if (chosen == hosts_.end() || !(*chosen)->running() || is_recovering_) return;
-          tell("FAULT lost_choice " + (*chosen)->machine->host());
-          count("lost_choice");
-          (*chosen)->machine->kill();
-          start_later(**chosen, scheduler_.between(2s, 8s));
-        });
+/// Raft survives the loss of one disk at a time, among at least three voters.
+bool World::may_lose_disk(const Host& host) {
+  const Host* const leading = leader();
+  if (leading == nullptr || !leading->machine->member().core().configuration().contains(host.id)) return false;
+  const raft::Core& core = leading->machine->member().core();
+  const std::vector<Host*> all = members();
+  const auto is_sound = [&](const Host* one) {
+    return one->running() && one->machine->member().storage().store().applied_index() >= core.configuration_index();
+  };
+  return std::ranges::count(core.configuration().members, true, &MemberInfo::voter) >= 3 &&
+         core.configuration().outgoing.empty() && all.size() == core.configuration().members.size() &&
+         std::ranges::all_of(all, is_sound);
+}
+
+void World::lose_leader_soon() {
+  if (!std::ranges::contains(faults_, Fault::lost_leader) || scheduler_.chance(0.5)) return;
+  later(scheduler_.between(0ms, scheduler_.chance(0.5) ? Duration(3ms) : Duration(100ms)), [this] {
+    Host* const leading = leader();
+    if (leading == nullptr || is_recovering_ || scheduler_.now() < calm_until_ ||
+        !strike(scheduler_.chance(0.5) ? Fault::outage : Fault::kill, *leading))
+      return;
+    tell("FAULT lost_leader " + leading->machine->host());
+    count("lost_leader");
+  });
 }
 
 void World::act_as_operator() {
@@ -123,34 +128,43 @@ void World::act_as_operator() {
   const Duration now = scheduler_.now();
   Host* const leading = leader();
   const Status status = leading == nullptr ? Status() : leading->machine->status();
-  const bool is_asked =
-      status.unconfirmed && status.unconfirmed->message().find("flotilla decide") != std::string::npos;
+  const bool is_asked = status.unconfirmed && status.unconfirmed->message().find("flotilla skip") != std::string::npos;
   if (std::exchange(confirmed_, status.confirmed_index) != status.confirmed_index || !is_asked) stuck_since_ = now;
   // A member that was cut off or has just started could confirm further answers while the decision is on its way.
   Duration since = std::max({stuck_since_, disturbed_until_, calm_until_});
   for (const auto& host : hosts_) since = std::max(since, host->started_at);
-  if (now - since >= operator_patience) decide(*leading);
+  if (now - since >= operator_patience) skip(*leading);
 }
 
-/// Keeps the data of a member that has all answers. A real operator could only guess which one that is.
-void World::decide(Host& leader) {
+/// A skip takes back what only an absent voter has answered. This operator knows whether there is such an answer, which a real one
+/// could only guess, and gives it up only if that voter is gone for good.
+void World::skip(Host& leader) {
+  member::Member& member = leader.machine->member();
+  const raft::Core& core = member.core();
+  const Index entry = member.status().confirmed_index.next();
   const std::vector<Host*> all = members();
-  if (std::ranges::all_of(all, &Host::running) && !has_lost_voter(leader.machine->member()))
-    return broken("the status asks for an operator, although no voter is absent" + describe_members());
-  std::vector<NodeId> right;
-  for (Host* const host : all) {
-    if (!host->running()) continue;
-    const auto txn = host->machine->member().read();
-    if (txn && checker_.contradiction(*txn).empty()) right.push_back(host->id);
-  }
-  if (right.empty()) return;
-  calm_until_ = scheduler_.now() + 3s;
-  tell("the operator decides");
-  const auto done = [this](const Result<void>& decided) {
-    decided ? count("decisions of the operator") : tell("the operator is refused: " + decided.error().message());
+  const bool all_run = std::ranges::all_of(all, &Host::running);
+  const auto is_sure = [entry](const Host* one) {
+    return one->machine->member().storage().inherited().unsure_through < entry;
   };
-  leader.machine->member().change(services::Change::decide(right[scheduler_.below(right.size())]), done,
-                                  {.timeout = 1s});
+  if (all_run && all.size() == core.configuration().ids().size() && std::ranges::all_of(all, is_sure))
+    return broken("the status asks for an operator, although no voter is absent" + describe_members());
+  if (checker_.last_published() >= entry) {
+    const auto txn = member.storage().store().read();
+    if (!all_run || !txn || txn->index().next() != entry) return;
+    std::set<std::uint64_t> calls;
+    for (const raft::Entry& logged : core.unapplied(raft::EntryType::command))
+      calls.insert(call_in(logged).value_or(Call()).id);
+    checker_.take_back(entry, last_link(*txn).length, calls);
+    for (const auto& host : hosts_) host->seen = std::min(host->seen, checker_.longest());
+    count("answers that an operator has taken back");
+  }
+  calm_until_ = scheduler_.now() + 3s;
+  tell(fmt::format("the operator skips entry {}", entry.value));
+  const auto done = [this](const Result<void>& skipped) {
+    skipped ? count("skips of the operator") : tell("the operator is refused: " + skipped.error().message());
+  };
+  member.change(services::Change::skip(state::id_of(core.unapplied_at(entry))), done, {.timeout = 1s});
 }
 
 }  // namespace flotilla::sim::answers

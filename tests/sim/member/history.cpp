@@ -28,6 +28,7 @@ std::vector<std::uint64_t> History::open_requests() const {
 }
 
 void History::answer(std::uint64_t id, Result<Bytes> result, std::optional<Session> session) {
+  runs_.catch_up();
   Operation& operation = operations_.at(id);
   if (operation.ended == operation.calls) broken(fmt::format("operation {} ended twice", id));
   ++operation.ended;
@@ -36,6 +37,7 @@ void History::answer(std::uint64_t id, Result<Bytes> result, std::optional<Sessi
       broken(fmt::format("operation {} was mistaken for another one: {}", id, result.error().message()));
     }
     if (result.error() != Errc::outcome_unknown) ++operation.refused;
+    operation.has_failed = operation.has_failed || is_disputed(result.error());
     if (!operation.told()) operation.result = std::move(result);
     return;
   }
@@ -71,6 +73,7 @@ std::uint64_t History::ask_read(Session session, std::string key, ReadKind kind)
 }
 
 void History::saw(std::uint64_t id, std::size_t length, Index index) {
+  runs_.catch_up();
   Read& read = reads_.at(id);
   read.length = length;
   read.index = index;
@@ -78,6 +81,7 @@ void History::saw(std::uint64_t id, std::size_t length, Index index) {
 }
 
 void History::check() {
+  runs_.catch_up();
   if (broken_) return;
   check_results();
   check_refused();
@@ -108,8 +112,9 @@ void History::check_results() {
 /// A refused operation must never take effect.
 void History::check_refused() {
   for (const auto& [id, operation] : operations_) {
-    if (operation.open() || operation.told() || !index_of(id)) continue;
-    broken(fmt::format("operation {} was refused ({}) but took effect", id, operation.result->error().message()));
+    if (operation.open() || (operation.told() && !operation.has_failed) || !index_of(id)) continue;
+    broken(fmt::format("operation {} was refused ({}) but took effect", id,
+                       operation.told() ? "by a decision" : operation.result->error().message()));
   }
 }
 

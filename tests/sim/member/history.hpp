@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "final_runs.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/types.hpp"
 
@@ -39,7 +40,8 @@ class History {
   std::vector<std::uint64_t> open_requests() const;
   /// A call ends. A call whose member dies never ends. `session`: the session of the call, if it is not the first one.
   void answer(std::uint64_t id, Result<Bytes> result, std::optional<Session> session = {});
-  /// The command runs at `index` on some member.
+  FinalRuns& runs() { return runs_; }
+  /// The command has run at `index` on some member, and that run counts.
   void ran(std::uint64_t id, Index index);
 
   std::uint64_t ask_read(Session session, std::string key, ReadKind kind);
@@ -67,6 +69,7 @@ class History {
 
  private:
   std::uint64_t time_ahead_max_ = 0;
+  static bool is_disputed(const Error& error) { return error.message().contains("no majority of the members"); }
   struct Operation {
     Session session = 0;
     std::string key;
@@ -75,15 +78,16 @@ class History {
     unsigned calls = 1;
     unsigned ended = 0;
     unsigned refused = 0;
+    bool has_failed = false;              ///< by a decision, so it must never take effect
     std::optional<Result<Bytes>> result;  ///< the first that tells the outcome, else the newest
 
     bool tells(const Result<Bytes>& answer) const {
-      return answer || (fails && answer.error() == Errc::command_failed);
+      return answer || (fails && answer.error() == Errc::command_failed && !is_disputed(answer.error()));
     }
     /// A caller knows whether the command succeeded.
     bool told() const { return result && tells(*result); }
     /// No caller knows whether the command took effect.
-    bool open() const { return !told() && refused < calls; }
+    bool open() const { return !told() && !has_failed && refused < calls; }
   };
   struct Read {
     Session session = 0;
@@ -112,6 +116,7 @@ class History {
   void check_read(const Read& read, std::uint64_t id, Index newest_run);
   std::optional<Index> index_of(std::uint64_t id) const;
 
+  FinalRuns runs_;
   std::vector<Event> events_;
   std::map<std::uint64_t, Operation> operations_;
   std::map<std::uint64_t, Read> reads_;

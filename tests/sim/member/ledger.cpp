@@ -26,7 +26,7 @@ std::uint64_t Ledger::ask(Edit edit, bool needs_version_2) {
   return id;
 }
 
-void Ledger::ran(Index index, const Run& run) {
+void Ledger::count_run(Index index, const Run& run) {
   Asked& asked = asked_.at(run.id);
   Run& first = runs_.try_emplace(index, run).first->second;
   if (!first.is_unique.has_value()) first.is_unique = run.is_unique;
@@ -44,6 +44,7 @@ void Ledger::ran(Index index, const Run& run) {
 }
 
 void Ledger::told(std::uint64_t id, std::optional<Effect> effect) {
+  final_runs_.catch_up();
   Asked& asked = asked_.at(id);
   asked.is_refused = !effect;
   const auto happened = asked.index ? std::optional(runs_.at(asked.index).effect) : std::nullopt;
@@ -57,6 +58,7 @@ void Ledger::allow_version_1() {
 }
 
 Contents Ledger::contents_at(Index index) const {
+  final_runs_.catch_up();
   Contents contents;
   for (auto at = runs_.begin(); at != runs_.end() && at->first <= index; ++at) apply(at->second, contents);
   return contents;

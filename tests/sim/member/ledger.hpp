@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "final_runs.hpp"
 #include "flotilla/types.hpp"
 
 namespace flotilla::sim {
@@ -60,12 +61,14 @@ class Ledger {
     std::optional<bool> is_unique = {};  ///< whether the unique index was ready; only programs that have it can tell
   };
 
-  explicit Ledger(std::function<void(std::string)> broken) : broken_(std::move(broken)) {}
+  Ledger(FinalRuns& runs, std::function<void(std::string)> broken) : final_runs_(runs), broken_(std::move(broken)) {}
 
   /// Returns the id of the edit.
   std::uint64_t ask(Edit edit, bool needs_version_2);
   const Edit& edit(std::uint64_t id) const { return asked_.at(id).edit; }
-  void ran(Index index, const Run& run);
+  void ran(Index index, const Run& run) {
+    final_runs_.when_final([this, index, run] { count_run(index, run); });
+  }
   /// The caller was told this effect. nullopt: that the edit will never run.
   void told(std::uint64_t id, std::optional<Effect> effect);
   /// A member starts without version 2, so the edits that have not run yet may use either.
@@ -86,8 +89,10 @@ class Ledger {
     bool is_refused = false;
     Index index = {};
   };
+  void count_run(Index index, const Run& run);
   void apply(const Run& run, Contents& contents) const;
 
+  FinalRuns& final_runs_;
   std::function<void(std::string)> broken_;
   std::map<std::uint64_t, Asked> asked_;
   std::map<Index, Run> runs_;

@@ -18,7 +18,7 @@ Rollout::Rollout(std::uint64_t seed, const testing::SimScheduler& clock, const M
       clock_(clock),
       members_(members),
       history_(history),
-      ledger_([&history](std::string what) { history.broken(std::move(what)); }),
+      ledger_(history.runs(), [&history](std::string what) { history.broken(std::move(what)); }),
       target_(static_cast<unsigned>(chance_.below(2))),
       repeats_steps_(chance_.chance(0.25)) {
   for (unsigned generation = 0; generation <= last_generation; ++generation)

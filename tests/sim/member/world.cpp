@@ -221,6 +221,7 @@ void World::watch() {
   for (const auto& member : members_) {
     if (member->is_loop(scheduler_.last_actor())) oracle_.look(member->core());
   }
+  history_.runs().catch_up();
   for (const auto& member : members_) watch_files(*member);
   if (history_.acknowledged() > oracle_.committed()) {
     broken(fmt::format("entry {} was acknowledged before it was committed", history_.acknowledged().value));
