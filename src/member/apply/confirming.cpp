@@ -67,6 +67,7 @@ void Confirming::truncated(Index first) {
   // After a snapshot, the voter may already be beyond the entries that the log has given up.
   first = std::max({first, voter_.agreed().next(), voter_.standing().fixed_through.next()});
   voter_.truncate(first);
+  unwelcome_.erase(unwelcome_.lower_bound(first), unwelcome_.end());
   rewind(first, {.truncated = first});
   readable_from_ = std::min(readable_from_, std::max(first.previous(), Index{1}));
 }
@@ -85,6 +86,7 @@ bool Confirming::is_only_voter() const {
 void Confirming::follow(const state::Decision& decision) {
   const Index first = std::max({decision.entry, voter_.agreed().next(), voter_.standing().fixed_through.next()});
   if (std::ranges::contains(decision.skipped, voter_.standing().held, &state::EntryId::index)) voter_.stop_holding();
+  for (const state::EntryId& id : decision.skipped) unwelcome_.erase(id.index);
   rewind(first, {.decision = decision});
   voter_.follow_decision(decision.index);
   failed_ = decision.skipped;
@@ -134,8 +136,14 @@ std::optional<Error> Confirming::misreading() const {
 }
 
 void Confirming::hold(Index entry, std::uint64_t build) {
-  if (entry > std::max(voter_.own().last(), context_.data_dir.store().machine().recorded_through()))
-    voter_.hold(entry, build);
+  unwelcome_.emplace(entry, build);
+  hold_first();
+}
+
+void Confirming::hold_first() {
+  const Index voted = std::max(voter_.own().last(), context_.data_dir.store().machine().recorded_through());
+  unwelcome_.erase(unwelcome_.begin(), unwelcome_.upper_bound(voted));
+  if (!unwelcome_.empty()) voter_.hold(unwelcome_.begin()->first, unwelcome_.begin()->second);
 }
 
 void Confirming::resume(const std::optional<DigestAt>& installed) {
@@ -148,7 +156,6 @@ void Confirming::resume(const std::optional<DigestAt>& installed) {
     voter_.begin({.published = *installed,
                   .is_confirmed = is_confirmed,
                   .unsure_through = std::max(before.unsure_through, given)});
-    if (before.crashed_build != 0) hold(before.held, before.crashed_build);
     votes_.resend_from(Index{1});
   }
   rewind(voter_.own().last().next(), {});
@@ -268,6 +275,7 @@ void Confirming::end_turn() {
   voter_.enter(core.term());
   for (; !waiting_.empty() && waiting_.front().index <= settled(); waiting_.erase(waiting_.begin()))
     follow(waiting_.front());
+  hold_first();
   votes_.report(std::exchange(is_tick_, false));
   // Such a leader would spread a digest that the operator may have given up on another member.
   if (core.role() == Role::leader && !voter_.standing().has_lost_data) votes_.confirm(leader_log());
@@ -279,6 +287,7 @@ void Confirming::end_turn() {
   if (const Index differs = voter_.differs(); voter_.confirmed().has(differs)) outvoted(differs);
   const bool needs_records = voter_.is_proven() && voter_.needs_records(is_blocked_);
   records_.want(needs_records && voter_.agreed() < settled() && !misreading() ? voter_.agreed().next() : Index());
+  hold_first();  // records may have got this member past the previous one
   context_.data_dir.store().set_readable_from(voter_.is_proven() ? readable_from_ : state::Store::never);
 }
 

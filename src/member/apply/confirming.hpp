@@ -4,6 +4,8 @@
 // Invariant: the voter gives up a vote in the same step in which the applier is asked to rewind.
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <vector>
@@ -99,6 +101,7 @@ class Confirming {
   void rewind(Index first, Applier::Rewind rewind);
   bool take(const state::RedoSegment& segment);
   void outvoted(Index entry);
+  void hold_first();
   bool lacks_command(Index index) const;
 
   const Context& context_;
@@ -109,8 +112,9 @@ class Confirming {
   VoteExchange votes_;
   RecordExchange records_;
   Differences differences_;
-  std::vector<state::Decision> waiting_;  ///< logged, but not yet committed and durable here
-  std::vector<state::EntryId> failed_;    ///< by the newest decision
+  std::vector<state::Decision> waiting_;      ///< logged, but not yet committed and durable here
+  std::vector<state::EntryId> failed_;        ///< by the newest decision
+  std::map<Index, std::uint64_t> unwelcome_;  ///< see hold(); the voter knows only the first
   Index own_decision_;
   Index unwanted_;
   Index readable_from_;      ///< see state::Store::set_readable_from()

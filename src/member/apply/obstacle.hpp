@@ -22,7 +22,7 @@ std::string entry_name(const raft::Core& core, Index index);
 Error describe_obstacle(const raft::Core& core, const agreement::Voter& voter,
                         const std::optional<agreement::Dispute>& dispute);
 std::string describe(const state::Decision& decision);
-/// See Status::decision. `now` is in microseconds since the epoch.
+/// See Status::decision. `now` is in microseconds since the epoch. A dispute is shown only while `commands_differ`.
 std::string describe_decided(const state::Nodes& nodes, const raft::Configuration& members, std::uint64_t now,
                              bool commands_differ);
 
