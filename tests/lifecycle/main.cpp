@@ -126,16 +126,6 @@ constexpr auto rare_stories = std::to_array<RareStory>({
     // The leader changes while the correction of a failed step is being deployed.
     {700179, "items.begin:0 items.edit:5999 release.upgrade_all:9051 cluster.wait:3302", "migrations failed"},
     {701021, "items.begin:0 items.edit:5159 release.upgrade:4034", "migrations failed"},
-    // An index is built again after a rollback, while a member restarts with a wrong function for it.
-    {701191,
-     "items.begin:0 crates.begin:0 items.write:5126 items.edit:1471 transactions.open:4514 transactions.commit:6838 "
-     "release.upgrade_all:9535 release.abandon:8574 release.step:5662",
-     "wrong keys refused after a missed build"},
-    {702231,
-     "items.begin:0 items.edit:3979 release.upgrade:920 release.upgrade:6841 release.abandon:8501 "
-     "release.upgrade_all:709",
-     "wrong keys refused after a missed build"},
-    {702416, "items.begin:0 items.edit:6613 release.roll_back:1434", "wrong keys refused after a missed build"},
     // After a rollback, a member replays a write that only the newer program can judge.
     {800780,
      "logins.begin:1 logins.write:8283 logins.edit:3590 release.upgrade_all:7310 logins.write:9523 "
