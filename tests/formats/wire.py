@@ -163,7 +163,7 @@ class Player(contextlib.AbstractContextManager):
         self.recorded = recorded
         self.connections = {}
         self.heard = []
-        self.repeated = None  # as a leader does, the player repeats its last Raft message while it waits
+        self.requests = []  # the Raft messages that were sent
 
     def __exit__(self, *_):
         for connection in self.connections.values():
@@ -175,7 +175,7 @@ class Player(contextlib.AbstractContextManager):
             beside(self.collect, message)
         self.connections[message.connection].sendall(message.raw)
         if message.tag == CONSENSUS and HELLO < message.type < 64:
-            self.repeated = message
+            self.requests.append(message)
 
     def collect(self, first):
         for raw in receive(self.connections[first.connection]):
@@ -198,8 +198,10 @@ class Player(contextlib.AbstractContextManager):
         def has_come():
             if any(agrees(wanted.body, body) for body in bodies()):
                 return True
-            if self.repeated and wanted.tag == CONSENSUS:
-                self.connections[self.repeated.connection].sendall(self.repeated.raw)
+            # A member drops its replies until it has dialed the leader. So the player repeats its request, as a leader does.
+            if self.requests and wanted.tag == CONSENSUS:
+                request = next((one for one in reversed(self.requests) if one.type + 1 == wanted.type), self.requests[-1])
+                self.connections[request.connection].sendall(request.raw)
             return False
         try:
             wait_until('it comes', has_come)

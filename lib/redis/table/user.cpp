@@ -166,7 +166,7 @@ void User::restrict_to(const User& other) {
   if (lacks(other.channels_, "&*"))
     std::erase_if(channels_, [&](const std::string& channel) { return lacks(other.channels_, channel); });
 
-  if (commands_ == std::vector<std::string>{"+@all"}) commands_ = other.commands_;
+  if (commands_.size() == 1 && commands_.front() == "+@all") commands_ = other.commands_;
   // The last rule for a command decides. So after the rules that both begin with, a grant stays only if the other user
   // has it too, and all prohibitions of the other user follow.
   const auto [own, theirs] = std::ranges::mismatch(commands_, other.commands_);

@@ -280,8 +280,7 @@ void Environment::hold(Pin pin) {
   const std::lock_guard lock(held_mutex_);
   FLOTILLA_ASSERT(!held_ || held_->txn_id() <= pin.txn_id());
   held_txn_id_ = pin.txn_id();
-  held_.reset();  // safe, because the state that `pin` keeps is durable
-  held_.emplace(std::move(pin));
+  held_.emplace(std::move(pin));  // the previous one may end, because the state that `pin` keeps is durable
 }
 
 void Environment::let_go() {
