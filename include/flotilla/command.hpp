@@ -15,6 +15,7 @@
 
 #include <concepts>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -109,6 +110,7 @@ class Args {
 /// - Views into a table that the command has changed can be copies, which last until it returns. A read can therefore
 ///   throw std::bad_alloc, which the command must let pass. A member that lacks the memory for these copies waits until it
 ///   has more. To scan gigabytes of small rows and change them, use several commands.
+/// - If it reads more than its ReadBudget allows, its reads throw, and it fails with command_failed.
 /// - It must not read or write through the DB. Such calls fail with `would_deadlock`.
 /// - It must not keep the transaction, a table, a cursor or a view after it has returned.
 /// - It should be fast, because all later commands wait until it returns.
@@ -136,6 +138,16 @@ model::QueryFn function_of(Result<Bytes> (*call)(void*, const ReadTxn&, const Ar
 class StopMember : public std::runtime_error {
  public:
   using std::runtime_error::runtime_error;
+};
+
+/// How much one call of a command may read. All members count alike, so a walk that would never end fails on all of them, and
+/// the database goes on. See Commands::read_budget().
+struct ReadBudget {
+  /// A search for a key costs as many rows as this, whether it finds one or not. Each further row of a range costs one.
+  static constexpr std::uint64_t rows_per_search = 5;
+
+  std::uint64_t rows = 100'000'000;
+  std::uint64_t bytes = std::uint64_t{16} << 30;  ///< of the keys and values
 };
 
 /// What a typed command takes and returns, each as a JSON Schema (schema.hpp).
@@ -301,6 +313,17 @@ class Commands {
   }
   /// Returns what prefetch() has registered, by name.
   const std::map<std::string, Hint, std::less<>>& hints() const noexcept;
+
+  /// Gives all versions of a command another budget than the default. All members must give it the same one, and only raise it
+  /// later. DB::open() fails if no command has that name.
+  ///
+  ///   commands.read_budget("yearly_report", {.rows = 1'000'000'000});
+  Commands& read_budget(std::string name, ReadBudget budget);
+  template <class Signature>
+  Commands& read_budget(const Command<Signature>& command, ReadBudget budget) {
+    return read_budget(std::string(command.name()), budget);
+  }
+  ReadBudget read_budget_of(std::string_view name) const;
 
   /// Returns the function of one version, or nullptr. The pointer is valid until the registry changes.
   const CommandFn* find(std::string_view name, unsigned version = 1) const;

@@ -154,7 +154,7 @@ struct Status {
   /// * How far the clock of this machine is ahead of the median of the members' clocks. Negative if it is behind.
   std::chrono::milliseconds clock_ahead{0};
   /// * On the leader: for how long the oldest timer has been due, counted at most from the election. Timers wait while
-  /// some voter lacks their command or cannot decode their arguments.
+  /// their command is suspended, or some voter lacks it or cannot decode their arguments.
   std::chrono::milliseconds timers_overdue{0};
   /// * For how long the oldest unfinished write to the log has been waiting for the disk.
   std::chrono::milliseconds log_waiting{0};
@@ -333,6 +333,25 @@ struct Status {
 
   /// Whether `flotilla may-stop` is asking for this member. Once the member may stop, it is also `not_ready`.
   bool waits_to_stop = false;
+
+  /// * Why this member cannot make progress, although others may. It is then also `not_ready`, clients that know other members
+  /// leave it, and it gives up its leadership. Otherwise empty.
+  std::string obstacle;
+  /// * The command that has been running on this member for a second or more, and the id of its entry for `flotilla skip`.
+  /// Otherwise both are empty.
+  std::string slow_command;
+  std::string slow_entry;
+
+  /// A command whose calls fail, and whose timers wait.
+  struct SuspendedCommand {
+    std::string command;
+    std::string caller;  ///< only the calls of this caller fail; empty if all do
+    /// If true, it stays suspended until `flotilla resume`. Otherwise it has kept crashing the members, and is also resumed once
+    /// all voters run another build.
+    bool is_by_operator = false;
+  };
+  /// * Sorted by command.
+  std::vector<SuspendedCommand> suspended_commands;
 };
 
 /// The name of the enumerator, such as "leader".

@@ -96,6 +96,14 @@ int flotilla_options_add_command(flotilla_options* options, const char* name, ui
   });
 }
 
+int flotilla_options_set_read_budget(flotilla_options* options, const char* name, uint64_t rows, uint64_t bytes) {
+  return guarded([&] {
+    require(options, name);
+    const ReadBudget usual;
+    options->commands.read_budget(name, {rows == 0 ? usual.rows : rows, bytes == 0 ? usual.bytes : bytes});
+  });
+}
+
 int flotilla_options_add_standard_commands(flotilla_options* options) {
   return guarded([&] {
     require(options);

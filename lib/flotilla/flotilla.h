@@ -195,6 +195,9 @@ enum {
 /// Registers one version of a command; the first is 1. `context` must be valid until the database is closed.
 int flotilla_options_add_command(flotilla_options* options, const char* name, uint32_t version, uint32_t flags,
                                  flotilla_command_fn run, void* context);
+/// Lets each call of a command read so many rows and bytes, in place of the default. 0 keeps the default of that limit. See
+/// ReadBudget in command.hpp.
+int flotilla_options_set_read_budget(flotilla_options* options, const char* name, uint64_t rows, uint64_t bytes);
 /// Registers "put", "remove", "compare_and_swap" and the other commands of standard.hpp.
 int flotilla_options_add_standard_commands(flotilla_options* options);
 

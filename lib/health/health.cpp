@@ -264,6 +264,20 @@ Finding newest_decision(const Assessment& facts) {
                  "Correct the command, or this will happen again."};
 }
 
+/// This is only a note, so that it does not hold up the deployment of a correction.
+Problem suspension(const Status::SuspendedCommand& suspended) {
+  const std::string resume = fmt::format("`flotilla resume {}`", suspended.command);
+  if (suspended.is_by_operator) {
+    return {fmt::format("An operator has suspended the command {}. Its calls fail, and its timers wait.",
+                        suspended.command),
+            fmt::format("{} ends that.", resume)};
+  }
+  return {fmt::format("The command {} keeps crashing the members, so it is suspended{}.", suspended.command,
+                      suspended.caller.empty() ? ". Its calls fail, and its timers wait"
+                                               : " for the caller " + suspended.caller),
+          fmt::format("Correct it. It is resumed once all voters run another build, or by {}.", resume)};
+}
+
 /// Each member counts only its own calls. The members have the right data again, but the next call may differ too.
 void judge_differences(const std::vector<MemberHealth>& members, Problems& problems) {
   struct Differences {
@@ -342,6 +356,9 @@ Health assess_cluster(const std::vector<MemberAnswer>& answers, const Status& be
   name("migration");
   if (decision) health.notes.push_back(std::move(*decision));
   name("faulty_command");
+  for (const Status::SuspendedCommand& suspended : best.suspended_commands)
+    health.notes.push_back(suspension(suspended));
+  name("suspended_command");
   judge_indexes(health.members, problems);
   name("index_differs");
   judge_commands(health.members, problems, health.notes);

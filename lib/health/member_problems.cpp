@@ -171,11 +171,21 @@ Finding disk_hangs(const Assessment&, const MemberHealth& member, const Status& 
 }
 
 Finding command_hangs(const Assessment&, const MemberHealth& member, const Status& status) {
+  if (has_hanging_command(status) && !status.slow_command.empty()) {
+    return Problem{
+        fmt::format("Running commands have held up {} for {} s, and all later ones wait. It is in the command {}.",
+                    member.info.address, status.command_running / seconds(1), status.slow_command),
+        status.confirmed_index > status.applied_index
+            ? "The other members have gone on. If it never ends, kill this member and start it again, twice if "
+              "necessary."
+            : fmt::format("If it never ends, run `flotilla skip {}`. See \"A command crashes every member\" in "
+                          "docs/troubleshooting.md.",
+                          status.slow_entry)};
+  }
   if (has_hanging_command(status)) {
     return Problem{fmt::format("Running commands have held up {} for {} s, and all later ones wait.",
                                member.info.address, status.command_running / seconds(1)),
-                   "Its log names any slow ones. If one never ends, run the `flotilla skip` that the log shows. See "
-                   "\"A command crashes every member\" in docs/troubleshooting.md."};
+                   "Its log names any slow ones. `flotilla suspend COMMAND` refuses further calls of one."};
   }
   return std::nullopt;
 }

@@ -173,6 +173,9 @@ flotilla::Commands Commands::for_database() const {
   removing->add(
       {{"script", -2, Command::writes, {}, flush_scripts}, {"function", -2, Command::writes, {}, flush_functions}});
   commands.add_removing(std::string(removing_entry), entries_of(removing));
+  // Redis' own commands always end, scripts have a limit of their own, and both may look at one large value very often.
+  for (const auto& [name, versions] : commands.all())
+    commands.read_budget(name, {.rows = UINT64_MAX, .bytes = UINT64_MAX});
   for (const std::shared_ptr<const Own>& own : own_) {
     const Command& command = own->command;
     CommandTable table = common;

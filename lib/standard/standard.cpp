@@ -233,6 +233,8 @@ Commands make_standard_commands() {
       .add("batch", batch)
       .add_removing("remove_batch", remove_batch)
       .add_removing("noop", noop);
+  // Their arguments bound these two, and many conditions may name one large value.
+  for (const char* const name : {"batch", "remove_batch"}) commands.read_budget(name, {.bytes = UINT64_MAX});
   for (const auto& [name, versions] : commands.all()) {
     detail::Declarations::to_change(commands).table_commands.insert(name);
     commands.prefetch(name, name.ends_with("batch") ? name_batch_keys : name_one_key);

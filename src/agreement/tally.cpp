@@ -136,6 +136,7 @@ Dispute Tally::dispute(const LeaderLog& log, const Votes& confirmed, const std::
     // Such votes may begin at different entries, so that they never meet in a conflict.
     are_all_fixed = are_all_fixed && (standing.fixed_through >= entry || !answers(id));
     if (!ballot.vote && !holds) dispute.missing.push_back(id);
+    if (holds && standing.crashed_build == 0) dispute.lacking.push_back(id);
     if (holds && standing.crashed_build != 0 && !std::ranges::contains(dispute.crashed_builds, standing.crashed_build))
       dispute.crashed_builds.push_back(standing.crashed_build);
   }

@@ -39,6 +39,7 @@ struct Dispute {
   Ruling ruling = Ruling::none;
   std::vector<NodeId> missing;                ///< the voters that neither show a vote nor hold the entry back
   std::vector<std::uint64_t> crashed_builds;  ///< of the voters that hold it back
+  std::vector<NodeId> lacking;                ///< the voters that hold it back because their programs lack its command
 };
 
 /// Serves one term of one leader.

@@ -11,6 +11,8 @@ namespace {
 
 /// Votes are kept for so many published entries, so that a new leader can confirm them to a member that lags a little.
 constexpr std::uint64_t published_votes_kept = 2048;
+/// A member that lags by more than this many confirmed votes needs records or a snapshot.
+constexpr std::uint64_t confirmed_votes_max = 1U << 20;
 
 }  // namespace
 
@@ -162,7 +164,9 @@ std::optional<Index> Voter::take_records(std::span<const Vote> votes) {
 void Voter::forget_old_votes(Index needed) {
   const Index old{agreed().value - std::min(agreed().value, published_votes_kept)};
   own_.forget_through(old);
-  confirmed_.forget_through(std::min(old, needed));
+  const Index newest = confirmed_.last();
+  confirmed_.forget_through(
+      std::max(std::min(old, needed), Index{newest.value - std::min(newest.value, confirmed_votes_max)}));
 }
 
 bool Voter::needs_records(bool is_blocked) const {

@@ -64,7 +64,7 @@ class Voter {
   /// Takes the votes of the confirmed records that follow agreed(). Returns the first entry whose record must replace this
   /// member's own, which is 0 if there is none. Returns nullopt, and changes nothing, if they are not the confirmed votes.
   std::optional<Index> take_records(std::span<const Vote> votes);
-  /// Forgets the votes that neither this member nor a leader needs. Confirmed ones stay after `needed`.
+  /// Forgets the votes that neither this member nor a leader needs. Up to a million confirmed ones stay after `needed`.
   void forget_old_votes(Index needed);
 
   // ---- what follows from both

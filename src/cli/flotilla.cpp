@@ -128,7 +128,7 @@ int run(int count, char** words, Commands commands, const web::Routes* routes,
   for (const auto add : {add_migrate, add_timers, add_upkeep, add_verify, add_secret, add_token, add_completion})
     add(program);
   program.group = "A cluster that is stuck at a command";
-  add_skip(program);
+  for (const auto add : {add_skip, add_suspend}) add(program);
   program.group = "Files of members that do not run";
   for (const auto add : {add_doctor, add_recover, add_restore, add_log, add_explain, add_replay}) add(program);
   if (const auto option = find_option_without_value(app, {words + 1, words + count})) {

@@ -636,6 +636,11 @@ Result<void> client::skip(Client& client, const state::EntryId& entry) {
   return change(detail::ClientAccess::impl_of(client), services::Change::skip(entry), CallOptions());
 }
 
+Result<void> client::set_suspended(Client& client, std::string command, bool is_suspended) {
+  const auto make = is_suspended ? services::Change::suspend : services::Change::resume;
+  return change(detail::ClientAccess::impl_of(client), make(std::move(command)), CallOptions());
+}
+
 Result<void> client::announce_stop(Client& client, StopIntent intent, CallOptions call) {
   return without_value(
       ask(detail::ClientAccess::impl_of(client), Ask::announce_stop, std::string(1, static_cast<char>(intent)), call));

@@ -122,6 +122,13 @@ void visit_fields(T& differing, Visit&& visit) {
   visit("failed", differing.failed);
 }
 
+template <Is<Status::SuspendedCommand> T, class Visit>
+void visit_fields(T& suspended, Visit&& visit) {
+  visit("command", suspended.command);
+  visit("caller", suspended.caller);
+  visit("is_by_operator", suspended.is_by_operator);
+}
+
 template <Is<Status::FailedTimers> T, class Visit>
 void visit_fields(T& timers, Visit&& visit) {
   visit("command", timers.command);
@@ -213,6 +220,10 @@ void visit_fields(T& status, Visit&& visit) {
   visit("failed_timers", status.failed_timers);
   visit("expiring_tokens", status.expiring_tokens);
   visit("waits_to_stop", status.waits_to_stop);
+  visit("obstacle", status.obstacle);
+  visit("slow_command", status.slow_command);
+  visit("slow_entry", status.slow_entry);
+  visit("suspended_commands", status.suspended_commands);
 }
 
 template <Is<Distribution> T, class Visit>

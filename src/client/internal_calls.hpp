@@ -24,6 +24,9 @@ Result<Bytes> ask_about_consumer(Client& client, Bytes request, std::chrono::mil
 /// Asks the leader to log a decision that fails this entry; see services::Change.
 Result<void> skip(Client& client, const state::EntryId& entry);
 
+/// Asks it to log a decision that suspends or resumes this command.
+Result<void> set_suspended(Client& client, std::string command, bool is_suspended);
+
 /// Tells the member of this client.
 Result<void> announce_stop(Client& client, StopIntent intent, CallOptions call);
 

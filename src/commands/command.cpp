@@ -59,6 +59,7 @@ struct Commands::Rest {
   std::string wrong;  ///< what is invalid; empty if nothing is
   detail::Declarations declarations;
   std::map<std::string, Hint, std::less<>> hints;
+  std::map<std::string, ReadBudget, std::less<>> budgets;
   /// A number for each call of insert(). Copies keep it, so two parts of a program can both include a third one.
   std::map<std::string, std::uint64_t> registrations;
 };
@@ -133,6 +134,8 @@ Commands& Commands::add(const Commands& other) {
     if (commands_.at(name).size() == 1) rest_->declarations.table_commands.insert(name);
   }
   for (const auto& [name, hint] : other.hints()) prefetch(name, hint);
+  if (!other.rest_) return *this;
+  for (const auto& [name, budget] : other.rest_->budgets) read_budget(name, budget);
   return *this;
 }
 
@@ -152,6 +155,18 @@ Commands& Commands::prefetch(std::string name, Hint hint) {
 const std::map<std::string, Commands::Hint, std::less<>>& Commands::hints() const noexcept {
   static const Rest none;
   return (rest_ ? *rest_ : none).hints;
+}
+
+Commands& Commands::read_budget(std::string name, ReadBudget budget) {
+  if (!rest_) rest_ = std::make_unique<Rest>();
+  rest_->budgets.insert_or_assign(std::move(name), budget);
+  return *this;
+}
+
+ReadBudget Commands::read_budget_of(std::string_view name) const {
+  if (!rest_) return {};
+  const auto at = rest_->budgets.find(name);
+  return at == rest_->budgets.end() ? ReadBudget() : at->second;
 }
 
 Commands& Commands::add_query(std::string name, model::QueryFn run, std::optional<CommandTypes> types) {
@@ -205,6 +220,13 @@ Result<void> Commands::check() const {
       return fail(Errc::invalid_argument,
                   fmt::format("prefetch() names the command '{}', which is not registered", name));
     if (!hint) return fail(Errc::invalid_argument, fmt::format("prefetch() of the command '{}' has no function", name));
+  }
+  if (rest_) {
+    for (const auto& [name, budget] : rest_->budgets) {
+      if (!commands_.contains(name))
+        return fail(Errc::invalid_argument,
+                    fmt::format("read_budget() names the command '{}', which is not registered", name));
+    }
   }
   std::size_t count = 0;
   for (const auto& [name, versions] : commands_) count += versions.size();

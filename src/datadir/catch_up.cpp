@@ -1,6 +1,5 @@
 // The phases of a start that bring the database from its checkpoint to the end of the committed log.
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include <fmt/format.h>
@@ -14,6 +13,7 @@
 #include "datadir/program_check.hpp"
 #include "datadir/redo_owner.hpp"
 #include "datadir/replay.hpp"
+#include "datadir/restore_core.hpp"
 #include "datadir/skip.hpp"
 #include "journal/journal.hpp"
 #include "state/checkpoints/loaded.hpp"
@@ -77,37 +77,6 @@ Result<bool> redo_records(files::FileSystem& files, const Options& options, Open
   return void_redo_log(files, options.data_dir).map([] { return false; });
 }
 
-Result<raft::Restored> restore(const Opened& opened) {
-  const state::Applied& applied = opened.store->applied();
-  log::Log& log = *opened.log;
-  const auto& recovered = log.recovered();
-  raft::Restored restored{
-      .hard_state = recovered.hard_state,
-      .base_index = applied.index,
-      .base_term = applied.term,
-      .configuration = applied.configuration,
-      .configuration_index = applied.configuration_index,
-      .entries = {},
-      .commit_index = std::max(applied.index, std::min(recovered.commit_index, recovered.last_index)),
-      .applied_index = applied.index,
-      .first_index = recovered.first_index,
-      .time = applied.time,
-      .older_terms = log.terms_until(applied.index)};
-  if (is_unformed(opened)) {
-    restored.configuration = {};
-    restored.configuration_index = {};
-  }
-  for (Index next = applied.index.next(); next <= recovered.last_index;) {
-    auto entries = log.read(next, restore_bytes);
-    if (!entries) return fail(entries.error());
-    if (entries->empty()) return fail(Errc::damaged, fmt::format("entry {} is missing in the log", next.value));
-    next = entries->back().index.next();
-    restored.entries.insert(restored.entries.end(), std::make_move_iterator(entries->begin()),
-                            std::make_move_iterator(entries->end()));
-  }
-  return restored;
-}
-
 /// This program may be unable to run the commands whose effects it has redone, so a power loss must not take it back before them.
 Result<void> checkpoint_redone(Opened& opened) {
   if (opened.store->disk().damage()) return {};  // the last checkpoint may still be sound
@@ -133,9 +102,7 @@ Result<bool> fence_wrong_data(files::FileSystem& files, const Options& options, 
   const auto outvoted = files.exists(state::divergence_marker(started.directory->path()));
   if (!outvoted) return fail(outvoted.error());
   if (!damage && !*outvoted) return false;
-  auto restored = restore(started);
-  if (!restored) return fail(restored.error());
-  started.restored = std::move(*restored);
+  if (auto restored = restore_core(options, started); !restored) return fail(restored.error());
   if (started.store->was_removed(started.identity.node_id)) return fail(removed(options.data_dir));
   if (damage) started.store->disk().record_damage(*damage);  // the next start may not verify a file of this size
   if (!started.newest_configuration().has_other_voters(started.identity.node_id)) {
@@ -183,6 +150,9 @@ void hold_back(const Options& options, const Guarded& guarded, Started& started)
     // The others may have made that entry fail, and this member learns of it only once it runs.
     started.inherited.postponed = guarded.trace.suspect;
   }
+  // If the entry hangs again, `flotilla skip` must be able to reach this member.
+  if (guarded.trace.interrupted > voted && !options.listen.empty())
+    started.inherited.interrupted = guarded.trace.interrupted;
 }
 
 /// A power loss can take the newest records and marks with it. So the member may have voted for, and even published, any entry
@@ -197,6 +167,9 @@ void inherit(const Options& options, const BegunTrace& trace, Started& started) 
     inherited.is_confirmed = !started.was_outvoted && !options.accept_changed_replay &&
                              !state::earlier::may_be_unconfirmed(*started.store->machine().nodes());
     inherited.readable_from = std::max(inherited.readable_from, inherited.mark.index);
+    if (started.restored.base_index > started.restored.applied_index)
+      inherited.readable_from =
+          std::max(inherited.readable_from, std::min(started.restored.base_index, trace.inherited));
     for (const raft::Entry& entry : started.restored.entries) {
       if (entry.type == raft::EntryType::command && entry.index <= trace.inherited)
         inherited.readable_from = std::max(inherited.readable_from, entry.index);
@@ -215,9 +188,7 @@ Result<void> replay_published(const Options& options, Index last, Started& start
   const bool needs_copy = !done && (done.error() == Errc::diverged || done.error() == Errc::unknown_command);
   if (!done && !needs_copy) return fail(done.error());
   if (started.store->was_removed(started.identity.node_id)) return fail(removed(options.data_dir));
-  auto restored = restore(started);
-  if (!restored) return fail(restored.error());
-  started.restored = std::move(*restored);
+  if (auto restored = restore_core(options, started); !restored) return fail(restored.error());
   if (needs_copy) {
     const bool diverged = done.error() == Errc::diverged;
     if (!started.newest_configuration().has_other_voters(started.identity.node_id)) {
@@ -274,10 +245,10 @@ Result<Started> catch_up(const Start& start, Redone redone) {
   const bool has_redone = started.store->applied_index() > redone.checkpoint;
   if (!*fenced) {
     hold_back(options, guarded, started);
-    const Index held = started.inherited.held;
-    const Index last = last_to_publish(guarded.ahead, started);
-    if (auto done = replay_published(options, held ? std::min(last, held.previous()) : last, started); !done)
-      return fail(done.error());
+    Index last = last_to_publish(guarded.ahead, started);
+    for (const Index left : {started.inherited.held, started.inherited.interrupted})
+      last = left ? std::min(last, left.previous()) : last;
+    if (auto done = replay_published(options, last, started); !done) return fail(done.error());
   }
   inherit(options, guarded.trace, started);
   if (started.needs_copy) return started;

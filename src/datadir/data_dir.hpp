@@ -55,6 +55,7 @@ struct Inherited {
   Index readable_from;       ///< its readers may have seen the entries up to here
   Index held;                ///< an entry that it does not run, because that has crashed it twice or is being skipped
   Index postponed;           ///< an entry that has crashed it twice, but for which it may have voted before
+  Index interrupted;  ///< an entry in which its last run has ended, and which it runs again only once its port is open
 };
 
 /// The same parts at the end of a start, with what it has found in the log.

@@ -63,7 +63,8 @@ BegunTrace begin_trace(files::FileSystem& files, const Options& options, std::op
   if (interruption) {
     state::UnfinishedCommand& command = interruption->command;
     const bool is_same_build = origin.build == before.build;
-    if (interruption->is_repeated() && is_same_build && !interruption->was_applied) begun.suspect = command.entry.index;
+    if (is_same_build && !interruption->was_applied) begun.interrupted = command.entry.index;
+    if (interruption->is_repeated()) begun.suspect = begun.interrupted;
     if (begun.suspect > origin.inherited && !is_library_command(command.label)) begun.crashing = command.entry;
     log_line(options.log_sink, interruption->is_repeated() ? LogLevel::error : LogLevel::warning, "{}",
              interruption->text());

@@ -35,6 +35,7 @@ struct BegunTrace {
   /// An entry that has ended two runs of this build, and for which this member cannot have voted.
   std::optional<state::EntryId> crashing;
   Index suspect;  ///< an entry that has ended two runs of this build and has never returned, whatever else holds for it
+  Index interrupted;             ///< an entry that has ended a run of this build, and has never returned
   Index inherited;               ///< see state::CommandTrace::Origin
   bool was_interrupted = false;  ///< even if the log has lost that entry
 };

@@ -64,6 +64,11 @@ void Assembly::start() {
     open_services(context_, {driver_, applying_, discovery_, storage_, leading_, requests_, faults_});
   replication_.connect();
   faults_.start();
+  // No Ready has the committed entries that the start has left on the disk.
+  std::vector<raft::Entry> undelivered = driver_.core().unapplied(raft::EntryType::noop);
+  std::erase_if(undelivered,
+                [this](const raft::Entry& entry) { return entry.index > driver_.core().facts().delivered_index; });
+  follow_committed(undelivered);
   const auto& members = driver_.core().configuration().members;
   if (members.size() == 1 && members.front().id == driver_.core().id()) driver_.core().campaign();
   tick_after(tick_interval(context_.options));
@@ -102,8 +107,12 @@ bool Assembly::begin_turn() {
   return !driver_.has_stopped();
 }
 
+void Assembly::follow_committed(std::span<const raft::Entry> entries) {
+  for (const state::Decision& decision : applying_.confirming().committed(entries)) faults_.decided(decision);
+}
+
 void Assembly::take(raft::Ready ready) {
-  for (const state::Decision& decision : applying_.confirming().committed(ready.committed)) faults_.decided(decision);
+  follow_committed(ready.committed);
   for (const raft::ReadState& read : ready.reads) {
     if (!reporting_.readiness().answer(read)) requests_.answer(read);
   }
@@ -173,7 +182,7 @@ void Assembly::tick() {
   requests_.tick(discovery_.search().why_no_leader(), applying_.confirming().obstacle());
   discovery_.tick();
   applying_.tick();
-  leading_.tick(reporting_.readiness().has_caught_up());
+  leading_.tick(reporting_.readiness());
   agreed_time_.set(leading_.timekeeper().agreed_time(context_.data_dir.store().machine().applied_time()));
   faults_.tick();  // before storage, so that wrong data gets no checkpoint
   if (driver_.has_stopped()) return;

@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -84,6 +85,7 @@ class Assembly {
   Driver::Events driver_events();
   Applier::Events applier_events();
   bool begin_turn();
+  void follow_committed(std::span<const raft::Entry> entries);
   void take(raft::Ready ready);
   void end_turn();
   void tick();

@@ -22,7 +22,9 @@ Index awaited_at_start(const datadir::DataDir& data_dir) {
   const raft::Restored& restored = data_dir.restored();
   if (data_dir.needs_copy()) return {};
   // An only member decides by itself about an entry that it holds back. Any other would have to wait for its cluster.
-  return data_dir.inherited().held && data_dir.is_alone() ? restored.entries.back().index : restored.applied_index;
+  const bool has_left_entries = data_dir.inherited().held || data_dir.inherited().interrupted;
+  return has_left_entries && data_dir.is_alone() ? restored.base_index + restored.entries.size()
+                                                 : restored.applied_index;
 }
 
 }  // namespace

@@ -45,10 +45,9 @@ struct InRange {
 
 Index known_commit(const Restored& restored) {
   const Index last = restored.base_index + restored.entries.size();
-  FLOTILLA_ASSERT(restored.base_index <= restored.applied_index);
   FLOTILLA_ASSERT(restored.applied_index <= last);
   // The commit index is written less often than the log. A power loss may also have taken the newest entries.
-  return std::clamp(restored.commit_index, restored.applied_index, last);
+  return std::clamp(restored.commit_index, std::max(restored.applied_index, restored.base_index), last);
 }
 
 }  // namespace
@@ -60,9 +59,10 @@ Core::State::State(const CoreOptions& wanted, Restored restored)
       tick_term(restored.hard_state.term),
       voted_for(restored.hard_state.voted_for),
       tail(restored.base_index, restored.base_term, restored.time),
+      backlog(restored.applied_index, restored.base_index, restored.backlog_bytes, std::move(restored.landmarks)),
       log_writes(restored.base_index + restored.entries.size()),
       commit_index(known_commit(restored)),
-      delivered_index(restored.applied_index),
+      delivered_index(std::max(restored.applied_index, restored.base_index)),
       applied_index(restored.applied_index),
       first_index(restored.first_index) {
   if (restored.configuration.members.empty()) origin_index = restored.base_index;
@@ -274,13 +274,13 @@ void Core::State::persisted(std::uint64_t sequence, Term entry_term, Index index
     leader->stall_ticks = 0;
     advance_commit();
   }
-  tail.evict(std::min(applied_index, log_writes.stable_index()), options.tail_bytes_max);
+  evict();
 }
 
 void Core::State::applied(Index index) {
   FLOTILLA_ASSERT(index <= delivered_index);
   applied_index = std::max(applied_index, index);
-  tail.evict(std::min(applied_index, log_writes.stable_index()), options.tail_bytes_max);
+  evict();
 }
 
 Role Core::State::role() const {
@@ -454,6 +454,9 @@ NodeId Core::leader_id() const {
 Index Core::commit_index() const {
   return state_->commit_index;
 }
+Index Core::applied_index() const {
+  return state_->applied_index;
+}
 std::uint64_t Core::last_time() const {
   return state_->tail.last_time();
 }
@@ -481,19 +484,6 @@ NodeId Core::ahead() const {
 std::optional<Index> Core::forgotten() const {
   return state_->forgotten;
 }
-const Entry& Core::unapplied_at(Index index) const {
-  return state_->tail.at(index);
-}
-
-std::vector<Entry> Core::unapplied(EntryType type) const {
-  const Tail& tail = state_->tail;
-  std::vector<Entry> found;
-  for (Index at = std::max(state_->applied_index.next(), tail.memory_first_index()); tail.in_memory(at);
-       at = at.next()) {
-    if (tail.at(at).type == type) found.push_back(tail.at(at));
-  }
-  return found;
-}
 bool Core::holds_entries() const {
   return state_->last_index() > state_->origin_index || state_->offer.has_value();
 }
@@ -518,10 +508,6 @@ const Progress* Core::progress(NodeId member) const {
 }
 std::uint64_t Core::uncommitted_bytes() const {
   return state_->uncommitted_bytes();
-}
-std::uint64_t Core::bytes_after(Index index) const {
-  const raft::Tail& tail = state_->tail;
-  return tail.bytes(std::clamp(index, tail.memory_first_index().previous(), tail.last_index()), tail.last_index());
 }
 std::uint64_t Core::ignored_messages() const {
   return state_->ignored;

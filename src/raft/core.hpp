@@ -29,9 +29,13 @@ struct CoreOptions {
   std::size_t append_bytes_max = 1u << 20;     ///< entries in one AppendRequest; a larger entry is sent alone
   std::size_t inflight_bytes_max = 16u << 20;  ///< appends that one follower has not answered
   std::size_t inflight_messages_max = 256;
-  std::size_t uncommitted_bytes_max = 256u << 20;  ///< beyond it, proposals fail with `overloaded`
-  /// Applied entries that stay in memory for slow followers.
+  std::size_t uncommitted_bytes_max = 256u << 20;  ///< proposals fail if more wait for a majority or for the disk
+  /// Memory for entries. The oldest ones leave it, if they are committed and durable and not in the window.
   std::size_t tail_bytes_max = std::numeric_limits<std::size_t>::max();
+  /// Memory for the entries that are applied next; see Core::window_end().
+  std::size_t window_bytes_max = std::numeric_limits<std::size_t>::max();
+  /// What an entry counts towards these two limits, besides its record.
+  std::size_t entry_overhead_bytes = 0;
   std::size_t committed_bytes_max = 16u << 20;  ///< committed entries in one Ready
   /// A follower takes no new entries while more than this is committed but not applied. A leader refuses proposals
   /// while more than this is not yet applied or not yet durable on its own disk.
@@ -50,7 +54,7 @@ struct CoreOptions {
 struct Restored {
   HardState hard_state;  ///< its term is at least that of every entry
   /// The entry before `entries`. It is (0, 0) in a complete log. Otherwise the applied state ends there, or the log was
-  /// trimmed up to there.
+  /// trimmed up to there, or the start has left the committed entries up to there on the disk.
   Index base_index;
   Term base_term;
   /// The configuration in force at base_index.
@@ -64,6 +68,15 @@ struct Restored {
   std::uint64_t time = 0;  ///< of the entry at base_index
   /// The terms of the entries from first_index to base_index, as far as they are known.
   std::vector<TermRun> older_terms;
+  // These describe the entries after applied_index up to base_index. Ready::committed never has those.
+  std::uint64_t backlog_bytes = 0;
+  std::vector<Entry> landmarks = {};  ///< see is_landmark()
+};
+
+/// Asks for entries that the applier needs soon, and that are only on the disk.
+struct BacklogRead {
+  Index first_index;
+  std::size_t bytes_max = 0;
 };
 
 /// Thread: loop. After any call, has_ready() may have become true.
@@ -130,6 +143,8 @@ class Core {
   void applied(Index index);
   /// Answers a LogRead. `entries` is empty if the log no longer has them; then the follower needs a snapshot.
   void loaded(NodeId member, Index first_index, Term prev_term, std::vector<Entry> entries);
+  /// Answers backlog_wanted(). It ignores the entries that are no longer wanted.
+  void backlog_loaded(std::vector<Entry> entries);
   /// The log now begins at `first_index`.
   void trimmed(Index first_index);
   /// These two answer a SnapshotSend. Either `member` has received the bytes of the snapshot `meta`, which the leader
@@ -158,6 +173,7 @@ class Core {
   Term term() const;
   NodeId leader_id() const;  ///< 0 if no leader is known
   Index commit_index() const;
+  Index applied_index() const;
   Index last_index() const;
   std::uint64_t last_time() const;  ///< of the entry at last_index()
   Index stable_index() const;
@@ -177,9 +193,14 @@ class Core {
   std::optional<Index> forgotten() const;
   /// True if this member belongs to a cluster: it holds an entry, or a snapshot is being installed.
   bool holds_entries() const;
-  /// Returns the entries of this type that follow the last applied one.
+  /// The entries after the last applied one are in memory up to here. Give the applier no later ones, or it would keep them there.
+  Index window_end() const;
+  std::optional<BacklogRead> backlog_wanted() const;
+  /// Returns the entries of this type that follow the last applied one and are in memory, which all landmarks are.
   std::vector<Entry> unapplied(EntryType type) const;
-  /// Requires: the log has this entry, and it follows the last applied one.
+  /// Returns nullptr unless the entry follows the last applied one and is in memory.
+  const Entry* find_unapplied(Index index) const;
+  /// Requires: the entry is in memory.
   const Entry& unapplied_at(Index index) const;
   /// For a leader: true if this follower has everything that was committed one tick ago. A learner may then be
   /// promoted.
@@ -192,7 +213,7 @@ class Core {
   const Progress* progress(NodeId member) const;
   /// For a leader: record bytes of the entries that are not committed yet.
   std::uint64_t uncommitted_bytes() const;
-  /// Record bytes of the entries after `index` that are in memory.
+  /// Record bytes of the entries after `index` that are in memory or not applied yet.
   std::uint64_t bytes_after(Index index) const;
   /// Number of messages that were impossible or had another receiver.
   std::uint64_t ignored_messages() const;

@@ -25,10 +25,13 @@ Result<Core::Position> Core::State::propose(EntryType type, SharedBytes payload,
   if (waiting > 0 && waiting + record_header_bytes + payload.size() > options.uncommitted_bytes_max) {
     return fail(Errc::overloaded, "too many bytes wait for a majority. Nothing was appended. Try again later");
   }
-  const std::uint64_t behind = behind_bytes();
+  const auto exceeds = [&](std::uint64_t bytes, std::size_t bytes_max) {
+    return bytes > 0 && bytes + record_header_bytes + payload.size() > bytes_max;
+  };
   // An empty entry may carry the decision without which nothing more is applied.
-  if (type != EntryType::noop && behind > 0 &&
-      behind + record_header_bytes + payload.size() > options.unapplied_bytes_max) {
+  if (type != EntryType::noop &&
+      (exceeds(behind_bytes(), options.unapplied_bytes_max) ||
+       exceeds(bytes_between(log_writes.stable_index(), last_index()), options.uncommitted_bytes_max))) {
     return fail(Errc::overloaded,
                 "too many bytes wait for this member's applier or disk. Nothing was appended. Try again later");
   }
@@ -50,11 +53,9 @@ std::uint64_t Core::State::uncommitted_bytes() const {
   return tail.bytes(commit_index, last_index());
 }
 
-/// Bytes that a leader must keep in memory even if a majority has them: they are not yet applied or not yet durable
-/// here.
+/// Bytes that are not yet applied or not yet durable here, even if a majority has them.
 std::uint64_t Core::State::behind_bytes() const {
-  const Index done = std::min(applied_index, log_writes.stable_index());
-  return tail.bytes(std::max(done, tail.memory_first_index().previous()), last_index());
+  return bytes_between(std::min(applied_index, log_writes.stable_index()), last_index());
 }
 
 // --- The follower
@@ -90,8 +91,7 @@ void Core::State::handle(const Message& envelope, AppendRequest& request) {
 
 /// Too many bytes wait to be applied here. Every answer tells the leader so.
 bool Core::State::overfull() const {
-  const Index from = std::max(applied_index, tail.memory_first_index().previous());
-  return tail.bytes(from, commit_index) > options.unapplied_bytes_max;
+  return bytes_between(applied_index, commit_index) > options.unapplied_bytes_max;
 }
 
 void Core::State::accept(const Message& envelope, AppendRequest& request) {

@@ -116,6 +116,7 @@ void Core::State::snapshot_installed(const SnapshotMeta& meta) {
     }
     delivered_index = std::max(delivered_index, meta.index);
     applied_index = std::max(applied_index, meta.index);
+    backlog.applied(applied_index);
   }
   if (leader_id) send_after_sync(leader_id, SnapshotReply{.accepted = true, .match_index = meta.index});
 }

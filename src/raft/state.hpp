@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/random.hpp"
+#include "raft/backlog.hpp"
 #include "raft/configuration.hpp"
 #include "raft/core.hpp"
 #include "raft/invariants.hpp"
@@ -173,6 +174,13 @@ struct Core::State {
   void unreachable(NodeId member, bool ended);
   void leader_is_sending();
 
+  // window.cpp
+  std::uint64_t memory_of(Index after, Index through) const;
+  std::uint64_t backlog_memory() const;
+  void evict();
+  Index window_end() const;
+  std::uint64_t bytes_between(Index after, Index through) const;
+
   // read_index.cpp
   void request_read(std::uint64_t id);
   void begin_read(NodeId from, std::uint64_t id);
@@ -241,6 +249,7 @@ struct Core::State {
   NodeId voted_for;
   Tail tail;
 
+  Backlog backlog;
   LogWrites log_writes;
   std::variant<Follower, Candidate, Leader> role_state;
   NodeId leader_id;

@@ -93,16 +93,14 @@ void Tail::truncate(Index last_kept) {
   FLOTILLA_ASSERT(!runs_.empty());
 }
 
-void Tail::evict(Index through, std::size_t bytes_max) {
-  FLOTILLA_ASSERT(through <= last_index());
-  if (evicted_ >= through) return;
-  const std::uint64_t end = end_of(last_index());
-  while (!slots_.empty() && evicted_ < through && end - evicted_end_ > bytes_max) {
-    evicted_end_ = slots_.front().end;
-    evicted_time_ = slots_.front().entry.time;
-    evicted_ = evicted_.next();
-    slots_.pop_front();
-  }
+Entry Tail::pop() {
+  FLOTILLA_ASSERT(!slots_.empty());
+  Entry entry = std::move(slots_.front().entry);
+  evicted_end_ = slots_.front().end;
+  evicted_time_ = entry.time;
+  evicted_ = evicted_.next();
+  slots_.pop_front();
+  return entry;
 }
 
 void Tail::forget_terms(Index first) {

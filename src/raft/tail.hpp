@@ -49,8 +49,8 @@ class Tail {
   void truncate(Index last_kept);
   /// Drops everything. The next entry follows an installed snapshot that ends with (base_index, base_term).
   void reset(Index base_index, Term base_term, std::uint64_t base_time);
-  /// Drops entries up to `through` from memory until at most `bytes_max` remain. Their terms stay known.
-  void evict(Index through, std::size_t bytes_max);
+  /// Takes the oldest entry out of memory. Its term stays known. Requires: there is one.
+  Entry pop();
   /// Forgets the terms below `first`, except those of entries in memory.
   void forget_terms(Index first);
 

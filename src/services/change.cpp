@@ -7,6 +7,7 @@
 
 #include "base/codec.hpp"
 #include "base/error_codec.hpp"
+#include "flotilla/command.hpp"
 
 namespace flotilla::services {
 namespace {
@@ -64,6 +65,8 @@ Change Change::transfer(std::optional<NodeId> to) {
 }
 
 std::optional<Error> refuse_unsent(const Change& change) {
+  if (change.command.size() > Commands::name_bytes_max)
+    return Error(Errc::invalid_argument, "no command has such a long name; nothing was changed");
   if (change.members.size() > raft::members_max) {
     return Error(Errc::invalid_argument,
                  fmt::format("a cluster has at most {} members; nothing was changed", raft::members_max));
@@ -84,6 +87,7 @@ std::string encode(const Change& change) {
   encode_members(out, change.members);
   if (change.kind == Kind::configure) encode_members(out, change.seen);
   if (change.kind == Kind::skip) out.u64(change.entry.index.value).u32(change.entry.crc);
+  if (change.names_command()) out.bytes(change.command);
   return bytes;
 }
 
@@ -94,10 +98,11 @@ std::optional<Change> decode_change(std::string_view bytes) {
   change.kind = Kind{kind};
   change.id = NodeId{in.u64()};
   change.to = NodeId{in.u64()};
-  if (kind == 0 || (kind > static_cast<std::uint8_t>(Kind::transfer) && change.kind != Kind::skip)) return std::nullopt;
+  if (kind == 0 || (kind > static_cast<std::uint8_t>(Kind::transfer) && !change.is_decision())) return std::nullopt;
   if (!decode_members(in, change.members)) return std::nullopt;
   if (change.kind == Kind::configure && !decode_members(in, change.seen)) return std::nullopt;
   if (change.kind == Kind::skip) change.entry = {Index{in.u64()}, in.u32()};
+  if (change.names_command()) change.command = in.bytes();
   if (refuse_unsent(change)) return std::nullopt;
   const bool adds_one = change.kind == Kind::add_learner || change.kind == Kind::replace;
   if (!in.done() || (adds_one && change.members.size() != 1)) return std::nullopt;

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "flotilla/error.hpp"
@@ -25,7 +26,9 @@ struct Change {
     replace = 4,
     configure = 5,
     transfer = 6,
-    skip = 8,  ///< the command of `entry` hangs or crashes the members, and is to fail
+    skip = 8,     ///< the command of `entry` hangs or crashes the members, and is to fail
+    suspend = 9,  ///< calls of `command` are to fail, and its timers to wait
+    resume = 10,
   };
   Kind kind = Kind::configure;
   /// The member to promote or to remove. replace: the old member. transfer: the leader, or 0 if it is not known yet.
@@ -38,6 +41,7 @@ struct Change {
   /// If it is empty, nothing is checked.
   std::vector<MemberInfo> seen = {};
   state::EntryId entry = {};
+  std::string command = {};
 
   static Change join(MemberInfo member);
   static Change add_learner(NodeId id, Address address);
@@ -47,6 +51,11 @@ struct Change {
   static Change configure(std::vector<MemberInfo> members, std::vector<MemberInfo> seen = {});
   static Change transfer(std::optional<NodeId> to);
   static Change skip(const state::EntryId& entry) { return {Kind::skip, {}, {}, {}, {}, entry}; }
+  static Change suspend(std::string command) { return {Kind::suspend, {}, {}, {}, {}, {}, std::move(command)}; }
+  static Change resume(std::string command) { return {Kind::resume, {}, {}, {}, {}, {}, std::move(command)}; }
+
+  bool is_decision() const { return kind == Kind::skip || names_command(); }
+  bool names_command() const { return kind == Kind::suspend || kind == Kind::resume; }
 
   friend bool operator==(const Change&, const Change&) = default;
 };

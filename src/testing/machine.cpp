@@ -128,6 +128,12 @@ void Machine::hang() {
   throw StopMember("the command hangs");
 }
 
+void Machine::take_time(Duration span) {
+  if (!running() || running_->closing) return;
+  scheduler_.prolong_current(scheduler_.told_at() + span);
+  pause_apply(scheduler_.told_at());
+}
+
 /// The member is calling, so it can be destroyed only after the current event. None of its threads runs again.
 void Machine::end_process() {
   if (trace_at_crash_) return;

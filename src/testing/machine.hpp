@@ -67,6 +67,8 @@ class Machine {
   [[noreturn]] void crash();
   /// Makes the command that calls this never return. The other threads go on until kill(). During a start, it is a crash().
   [[noreturn]] void hang();
+  /// Makes the command that calls this take so much longer. During a start, it does nothing.
+  void take_time(Duration span);
   /// Closes the member as DB::close() does: it transfers its leadership, stops, and lets its threads finish. `closed` runs
   /// when it no longer runs, unless something else ended it before.
   void close(std::function<void()> closed = {});

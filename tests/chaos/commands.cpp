@@ -1,6 +1,8 @@
 #include "commands.hpp"
 
+#include <chrono>
 #include <string_view>
+#include <thread>
 
 namespace chaos {
 namespace {
@@ -18,6 +20,11 @@ std::int64_t number(const std::optional<std::string_view>& value, std::int64_t o
 
 Result<Bytes> write(WriteTxn& txn, const Args& args) {
   txn.table("register").put(args[0], args[1]);
+  return "";
+}
+
+Result<Bytes> write_later(WriteTxn& txn, const Args& args) {
+  txn.schedule_after(std::chrono::milliseconds(100), "write", {args[0], args[1]});
   return "";
 }
 
@@ -61,6 +68,8 @@ Result<Bytes> transfer(WriteTxn& txn, const Args& args) {
 /// Also checks that the time of the log does not go back, and counts the calls of each version.
 flotilla::CommandFn versioned(unsigned version, flotilla::CommandFn run) {
   return [version, run = std::move(run)](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    for (std::int64_t waited = 0; waited < command_delay; ++waited)
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
     auto times = txn.table("time");
     const std::int64_t time = txn.time().time_since_epoch().count();
     if (time < number(times.get("last"))) return fail(Errc::command_failed, "the time of the log went back");
@@ -80,6 +89,7 @@ flotilla::Commands commands(unsigned newest) {
   flotilla::Commands all;
   for (unsigned version = 1; version <= newest; ++version) {
     all.add("write", version, versioned(version, write));
+    all.add("write_later", version, versioned(version, write_later));
     all.add("swap", version, versioned(version, swap));
     all.add("append", version, versioned(version, append));
     all.add("add", version, versioned(version, add));

@@ -5,8 +5,10 @@
 //   append KEY VALUE                a list, in the table `list`
 //   add KEY                         adds one to a value of the table `counter`, and returns the sum
 //   transfer KEY FROM TO AMOUNT     moves money between two accounts of a bank, and returns all balances
+//   write_later KEY VALUE           starts a timer that calls `write`
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <string>
 
@@ -32,6 +34,9 @@ std::int64_t balances(Txn& txn, const std::string& bank) {
 
 /// Each edited build of the program has a value of its own, with which it refuses some transfers. The original has 0.
 extern const std::int64_t refused_amount;
+
+/// Each command of this process waits for so many milliseconds, or until this is lowered.
+inline std::atomic<std::int64_t> command_delay = 0;
 
 /// Registers the versions 1 to `newest` of each command.
 flotilla::Commands commands(unsigned newest);

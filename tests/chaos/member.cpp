@@ -10,6 +10,7 @@
 //   contents                                     -> ok RUN INDEX HASH       of all tables
 //   status                                       -> ok RUN INDEX NAME=VALUE...
 //   remove ID | replace ID ID ADDRESS | transfer [ID] | compact | checkpoint | backup FILE | proxy HOW
+//   delay MILLISECONDS                           makes each command on this member wait
 //
 // RUN is a number that names the life of this process, and INDEX is the log entry that the answer belongs to. If a request
 // fails, the answer is "refused CODE MESSAGE" if it had no effect, or "unknown CODE MESSAGE".
@@ -102,6 +103,10 @@ class Service {
     if (verb == "status") return answer(ok(0, describe(db_.status())));
     if (verb == "command" && words.size() > 4) return command(words, std::move(answer));
     if (verb == "read" && words.size() == 4) return read(words, std::move(answer));
+    if (verb == "delay") {
+      chaos::command_delay = std::stoll(words.at(1));
+      return answer(ok(0));
+    }
     if (verb == "contents") {
       const ReadResult txn = db_.read();
       return answer(txn ? ok(txn->index().value, std::to_string(hash(*txn))) : failure(txn.error()));

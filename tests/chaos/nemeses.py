@@ -381,6 +381,56 @@ def edit(cluster):
     cluster.expected_differences += cluster.count_lines("has computed something else than the majority") - before
 
 
+def slow_commands(cluster):
+    """make commands slow on one, two or all members, and kill a quick one; calls and timers must go on"""
+    slow, quick = delay_commands(cluster, 20)
+    cluster.sleep(2, 4)
+    if len(quick) > len(slow):
+        for member in quick[1:1 + len(cluster.members) // 2]:
+            member.kill()
+        expect_progress(cluster, quick[0], "a slow member was needed for a majority")
+    end_delays(cluster, slow)
+
+
+def hang_commands(cluster):
+    """make commands hang on one, two or all members; with a healthy majority, calls and timers must go on"""
+    hung, healthy = delay_commands(cluster, 10**9)
+    if len(healthy) > len(hung):
+        expect_progress(cluster, healthy[0], "commands hung on a minority")
+    cluster.sleep(1, 3)
+    end_delays(cluster, hung)
+
+
+def delay_commands(cluster, milliseconds):
+    """Returns the delayed members and the others. The leader is often among the first."""
+    members = cluster.random.sample(cluster.members, len(cluster.members))
+    if cluster.random.random() < 0.5:
+        leader = cluster.leader()
+        members.sort(key=lambda member: member is not leader)
+    count = cluster.random.choice((1, 1, 2, len(members)))
+    for member in members[:count]:
+        member.ask(f"delay {milliseconds}")
+    return members[:count], members[count:]
+
+
+def end_delays(cluster, delayed):
+    for member in delayed:
+        member.ask("delay 0")
+    expect_progress(cluster, delayed[0], "commands were quick again")
+
+
+def expect_progress(cluster, member, situation):
+    """A call and its timer must succeed within ten election timeouts."""
+    key = f"timer{cluster.random.getrandbits(64):x}"
+    end = time.monotonic() + 5
+    has_started = member.ask(f"command 5000 - write_later {key} 1") is not None
+    while has_started and time.monotonic() < end:
+        if member.ask(f"read local register {key}") == ["1"]:
+            return
+        time.sleep(0.05)
+    cluster.problems.append(f"{'a timer' if has_started else 'a call'} on member {member.host} waited too long when {situation}")
+
+
 def restart(cluster, member, build):
     member.kill()
     member.edit = build
@@ -393,5 +443,6 @@ nemeses = {
     for function in (kill_leader, kill_follower, kill_majority, kill_all, stop_leader, pause_leader, pause_followers,
                      isolate_leader, deafen_leader, mute_leader, split, bridge, cut_some, lose_packets, delay, stall,
                      dribble, fill_disk, take_files, transfer, remove, replace, wipe, roll_back, lag, step_clocks,
-                     change_speed, compact, checkpoint, backup, upgrade, edit, flip_bits, rot)
+                     change_speed, compact, checkpoint, backup, upgrade, edit, flip_bits, rot, slow_commands,
+                     hang_commands)
 }

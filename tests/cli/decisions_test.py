@@ -107,6 +107,43 @@ class Hangs(FatalCase):
     def test_one_skip_cures_one_member(self):
         self.skip_hang([self.member('alone')])
 
+    def test_a_member_that_hangs_again_in_its_start_can_be_skipped(self):
+        member = self.member('alone')
+        self.write(member, 'before')
+        self.call_beside(member, 'hang', 'fatal')
+        entry = self.entry_that_hangs(member)
+        member.kill()
+        member.start(self.program)
+        wait_until('the status names the command',
+                   lambda: f'"slow_entry":"{entry}"' in self.program.attempt('status', '--json', '-c', member.address).stdout.replace(' ', ''))
+        with Supervisor([member]):
+            self.assertIn('The cluster is past entry', self.program.run('skip', '-c', member.address, '--yes', entry))
+            self.wait_for_all([member])
+        self.check_whole([member], 'fatal')
+
+    def test_clients_leave_a_hung_member(self):
+        repaired = Program(self.program.path, {'REPAIRED': '1'})
+        hung, *healthy = members = self.cluster()
+        for member in healthy:
+            member.close()
+            member.start(repaired)
+            self.wait_for_all(members)
+        healthy[0].run('call', 'hang', 'fatal')
+        wait_until('it names the command', lambda: 'the command hang has not returned' in hung.status()['obstacle'])
+        self.program.run('put', '-c', ','.join(member.address for member in members), 't', 'key', 'value')
+        wait_until('another member leads', lambda: hung.status()['role'] == 'follower')
+        hung.kill()
+
+    def test_an_operator_suspends_and_resumes_a_command(self):
+        member = self.member('alone')
+        self.assertIn('is not a command', self.refusal('suspend', '-c', member.address, 'hnag'))
+        member.run('suspend', 'slow')
+        self.assertIn('it is suspended', self.refusal('call', '-c', member.address, 'slow', 'key'))
+        wait_until('the status says so', lambda: member.status()['suspended_commands'])
+        self.assertIn('`flotilla resume slow` ends that', self.wait_for_all([member]))
+        member.run('resume', 'slow')
+        member.run('call', 'slow', 'key')
+
 
 class Differences(FatalCase):
     def check_clock_fails(self, members):

@@ -220,20 +220,21 @@ class Host(ProgramCase):
     def test_a_member_warns_if_its_options_exceed_the_memory_of_its_cgroup(self):
         v2 = '0::/pod/db', '/ {} rw shared:4 - cgroup2 cgroup2 rw'
         v1 = '5:cpu:/other\n4:blkio,memory:/pod/db\n0::/', '/pod {} rw - cgroup cgroup rw,blkio,memory'
-        small, large = 512 << 20, 1408 << 20
+        small, large = 1024 << 20, 1760 << 20
         for system, limits in [(v2, {'pod/db/memory.max': small, 'pod/memory.max': 'max'}),
                                (v2, {'pod/memory.max': small, 'pod/db/memory.max': large}),
+                               (v2, {'pod/memory.high': small, 'pod/memory.max': large, 'pod/db/memory.high': 'max'}),
                                (('0::/', v2[1]), {'memory.max': small}),
                                (v1, {'db/memory.limit_in_bytes': small}),
                                (v1, {'memory.limit_in_bytes': small, 'db/memory.limit_in_bytes': 2**63 - 4096}),
                                (v1, {'db/memory.stat': f'cache 0\nhierarchical_memory_limit {small}'})]:
             self.assertRegex(self.memory_warning(*system, limits),
-                             f'use 1408 MiB .* allows 512 MiB .*groups/{list(limits)[0]}')
+                             f'use 1760 MiB .* allows 1024 MiB .*groups/{list(limits)[0]}')
         self.assertEqual(self.memory_warning(*v2, {'memory.max': large, 'other/memory.max': small}), '')
         self.assertEqual(self.memory_warning('4:memory:/elsewhere', v1[1], {'memory.limit_in_bytes': small}), '')
         self.assertEqual(self.memory_warning(*v2, {'memory.max': small}, '--set', 'client_memory_bytes_max=128MiB'), '')
         more = '--write-buffer', '64MiB', '--journal', self.files / 'archive'
-        self.assertIn('use 1824 MiB', self.memory_warning(*v2, {'memory.max': large}, *more))
+        self.assertIn('use 2176 MiB', self.memory_warning(*v2, {'memory.max': large}, *more))
 
 
 if __name__ == '__main__':

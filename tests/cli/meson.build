@@ -26,6 +26,8 @@ test('cli_access', find_program('access_test.py'), args: [flotilla_program, own_
 test('cli_skip', find_program('skip_test.py'), args: fatal_commands, suite: 'process', timeout: 180, priority: 2)
 test('cli_decisions', find_program('decisions_test.py'), args: fatal_commands, env: {'PYTHONDONTWRITEBYTECODE': '1'},
   suite: 'process', timeout: 180, priority: 2)
+test('limits_backlog', find_program('backlog_test.py'), args: fatal_commands, env: {'PYTHONDONTWRITEBYTECODE': '1'},
+  suite: ['limits', 'extended'], timeout: 600, is_parallel: false, verbose: true)
 test('cli_waiting', find_program('waiting_test.py'), args: fatal_commands, suite: 'process', timeout: 180, priority: 2)
 declared_tables = executable('declared_tables', 'declared_tables.cpp', link_with: cli_lib, include_directories: lib_include,
   dependencies: db_dep)

@@ -92,7 +92,7 @@ class Dev(unittest.TestCase):
     def test_a_misspelled_test_is_refused_beside_a_right_one(self):
         select = f'"{ROOT}/tests/dev/common/selection.py" names "{BUILD}"'
         self.assertCountEqual(self.shell(f'{select} log sim -core_sim').stdout.split(),
-                              ['member_sim', 'answers_sim', 'answers_sim_two_holds', 'lifecycle', 'log'])
+                              ['member_sim', 'answers_sim', 'lifecycle', 'log'])
         refused = self.shell(f'{select} log stat')
         self.assertEqual((refused.returncode, refused.stdout), (1, ''))
         self.assertIn('Did you mean state?', refused.stderr)

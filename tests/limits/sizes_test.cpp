@@ -45,6 +45,27 @@ TEST_CASE("Key") {
     subject.refuses(db.command("put", {"t", filler(size), "value"}).get(), Errc::invalid_argument);
 }
 
+TEST_CASE("Reads of one command") {
+  Subject subject;
+  subject.commands.add("fill", [](WriteTxn& txn, const Args&) {
+    txn.table("t").put("k", filler(64 * mib - 1));
+    return Bytes();
+  });
+  for (const std::string key : {"k", "missing"}) {
+    subject.commands.add("get_" + key, [key](WriteTxn& txn, const Args& args) {
+      const auto table = txn.table("t");
+      for (std::size_t left = size_in(args); left > 0; --left) static_cast<void>(table.get(key));
+      return Bytes();
+    });
+  }
+  DB& db = subject.open();
+  must(db.command("fill", {}).get());
+  must(call_with_size(db, "get_missing", 20'000'000));
+  subject.refuses(call_with_size(db, "get_missing", 20'000'001), Errc::command_failed);
+  must(call_with_size(db, "get_k", 256));
+  subject.refuses(call_with_size(db, "get_k", 257), Errc::command_failed);
+}
+
 TEST_CASE("Value") {
   Subject subject;
   subject.commands.add("plain", [](WriteTxn& txn, const Args& args) {

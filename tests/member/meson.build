@@ -36,7 +36,7 @@ test('networks',
      executable('test_networks', 'cluster/split_test.cpp', 'leader/placement_test.cpp', 'report/readiness_test.cpp',
                 objects: simulated_member, dependencies: [sim_member_dep, test_dep], include_directories: include_directories('..')),
      suite: 'unit', timeout: 120, priority: 1)
-agreement_tests = executable('test_agreement', 'faults/agreement_test.cpp', 'faults/answers_test.cpp',
+agreement_tests = executable('test_agreement', 'faults/agreement_test.cpp', 'faults/answers_test.cpp', 'faults/stalls_test.cpp',
   'leader/time_ahead_test.cpp', 'leader/versions_test.cpp',
   objects: simulated_member, dependencies: [sim_member_dep, test_dep])
 test('agreement', agreement_tests, args: '--source-file-exclude=*/time_ahead_test.cpp', suite: 'unit')

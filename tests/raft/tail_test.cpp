@@ -46,12 +46,12 @@ TEST_CASE("the terms and the time of entries stay known after the entries have l
     next.time = 100 + i;
     tail.append(next);
   }
-  tail.evict(Index{6}, 0);
+  for (std::uint64_t i = 1; i <= 6; ++i) CHECK(tail.pop().index == Index{i});
   CHECK(tail.memory_first_index() == Index{7});
   CHECK_FALSE(tail.in_memory(Index{6}));
   CHECK(tail.term_at(Index{3}) == Term{1});
   CHECK(tail.bytes(Index{6}, Index{10}) == 4 * (record_header_bytes + 1));
-  tail.evict(Index{10}, 0);
+  while (tail.in_memory(Index{10})) tail.pop();
   CHECK(tail.last_time() == 110);
   CHECK(tail.last_term() == Term{3});
   tail.forget_terms(Index{5});
@@ -82,7 +82,9 @@ TEST_CASE("after random appends, truncations and evictions, the terms are those 
           terms.resize(kept - 4);
           break;
         }
-        case 3: tail.evict(Index{5 + random.below(last - 4)}, 60); break;
+        case 3:
+          for (const Index through{5 + random.below(last - 4)}; tail.in_memory(through);) tail.pop();
+          break;
       }
       const char* broken = tail.broken();
       REQUIRE_MESSAGE(broken == nullptr, broken);

@@ -139,6 +139,8 @@ std::string prometheus(const Status& status, const Metrics& metrics) {
             status.unconfirmed.has_value());
   out.gauge("flotilla_abstains", "Whether this member holds back an entry, or waits for the majority's writes.",
             status.abstains);
+  out.gauge("flotilla_suspended_commands", "Commands that are suspended for all callers, or for one.",
+            status.suspended_commands.size());
   out.gauge("flotilla_recent_decision", "Whether a command has lately crashed the members, or made them differ.",
             !status.decision.empty());
   out.differences(status, "flotilla_outvoted_calls_total",

@@ -70,6 +70,7 @@ FUNCTIONS = {
     "options_free": [None, Handle],
     "options_set": [c_int, Handle, c_char_p, c_char_p],
     "options_add_command": [c_int, Handle, c_char_p, c_uint32, c_uint32, CommandFn, c_void_p],
+    "options_set_read_budget": [c_int, Handle, c_char_p, c_uint64, c_uint64],
     "options_add_standard_commands": [c_int, Handle],
     "open": [c_int, Handle, NewHandle],
     "close": [c_int, Handle],

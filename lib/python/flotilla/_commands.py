@@ -5,7 +5,7 @@ import json
 import os
 import threading
 from collections.abc import Mapping
-from ctypes import c_uint32
+from ctypes import c_uint32, c_uint64
 
 from . import _c, _exit, _names, _queries, _signatures
 from ._c import library
@@ -44,6 +44,7 @@ class Commands:
         self._added = []
         self._queries = []
         self._renamed = []
+        self._budgets = []
 
     def add(self, function=None, *, name=None, version=1, removing=False, typed=False):
         """Registers `function(txn, *args)`, which returns bytes, a str or None. This also works as a decorator.
@@ -75,6 +76,10 @@ class Commands:
         """Says that a parameter, or a field or an enumerator in one, has a new name, for the timers that wait with the old one."""
         self._renamed.append((_c.text(old), _c.text(new)))
 
+    def read_budget(self, name: str, *, rows: int = 0, bytes: int = 0) -> None:
+        """Lets each call of this command read so many rows and bytes. 0 keeps the default of 100 million rows or 16 GiB."""
+        self._budgets.append((_c.text(name), _c.integer(c_uint64, rows), _c.integer(c_uint64, bytes)))
+
     def _admit(self, function, kind, method, typed):
         if not callable(function):
             raise TypeError(f"a {kind} is a function; to give it another name, write {method}(function, name=...)")
@@ -97,6 +102,8 @@ class Commands:
         of_commands |= {name: typed or _signatures.UNTYPED for _, typed, name, *_ in by_version}
         for names in self._renamed:
             _c.check(library.flotilla_options_add_renamed(options, *names))
+        for budget in self._budgets:
+            _c.check(library.flotilla_options_set_read_budget(options, *budget))
         if self._sql:
             _c.check(library.flotilla_options_add_sql(options))
         if self._tokens:

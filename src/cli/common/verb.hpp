@@ -66,6 +66,7 @@ void add_verify(Program& program);
 void add_restore(Program& program);
 void add_recover(Program& program);
 void add_skip(Program& program);
+void add_suspend(Program& program);
 void add_replay(Program& program);
 void add_explain(Program& program);
 void add_secret(Program& program);

@@ -11,7 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/hanging_write.hpp"
 #include "client/frame_stream.hpp"
 #include "client/protocol.hpp"
 #include "client/record.hpp"
@@ -415,12 +414,7 @@ void ClientSession::greet(const Request& request) {
                             .has_leader = status.leader.has_value() && !status.fault,
                             .is_formed = !status.members.empty(),
                             .request_bytes_max = request_bytes_max(db_)};
-  if (status.cannot_forward) greeting.obstacle = status.cannot_forward->message();
-  if (status.log_waiting >= hanging_write) greeting.obstacle = "its disk does not finish a write";
-  if (status.unwritten != Unwritten::nothing) greeting.obstacle = status.refusing->message();
-  if (const auto unverified = db_.unverified()) greeting.obstacle = unverified->message();
-  if (const auto unreadable = db_.unreadable()) greeting.obstacle = unreadable->message();
-  if (status.fenced) greeting.obstacle = status.diverged->message();
+  greeting.obstacle = status.obstacle;
   if (!greeting.obstacle.empty()) greeting.has_leader = false;  // its calls would time out, so clients prefer others
   // The log's time follows the median of the members' clocks, but it never goes back.
   const auto clocks = (std::chrono::system_clock::now() - status.clock_ahead).time_since_epoch();

@@ -16,6 +16,7 @@
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
+#include "datadir/entry_memory.hpp"
 
 namespace flotilla::db {
 namespace {
@@ -73,11 +74,17 @@ void lower_limit_by_mount(MemoryLimit& limit, const std::string& mount) {
   // A container may see only a part of the hierarchy.
   const std::filesystem::path below = own_cgroup(is_unified).lexically_relative(unescaped_path(fields[3]));
   if (below.empty() || *below.begin() == "..") return;
-  const char* const name = is_unified ? "memory.max" : "memory.limit_in_bytes";
   std::filesystem::path directory = unescaped_path(fields[4]);
-  lower_limit(limit, directory / name);
+  const auto lower_by_directory = [&] {
+    lower_limit(limit, directory / (is_unified ? "memory.max" : "memory.limit_in_bytes"));
+    // Above this one, the kernel slows a process down until it is of no use.
+    if (is_unified) lower_limit(limit, directory / "memory.high");
+  };
+  lower_by_directory();
   for (const std::filesystem::path& part : below) {
-    if (part != ".") lower_limit(limit, (directory /= part) / name);
+    if (part == ".") continue;
+    directory /= part;
+    lower_by_directory();
   }
   // Only v1 reveals the limits of the ancestors that are not mounted.
   if (!is_unified) lower_limit(limit, directory / "memory.stat", "hierarchical_memory_limit ");
@@ -127,7 +134,9 @@ std::uint64_t spare_memory_bytes() {
 
 void warn_of_memory_limit(const Options& options) {
   const auto mebibytes = [](std::uint64_t bytes) { return (bytes + (1U << 20) - 1) >> 20; };
-  std::uint64_t total = 0;
+  // No option sizes the memory for request ids, votes, messages between members, and flushes.
+  constexpr std::uint64_t fixed_bytes = 96U << 20;
+  std::uint64_t total = fixed_bytes;
   std::string shares;
   const auto count = [&](std::string_view option, std::uint64_t bytes) {
     total += bytes;
@@ -135,18 +144,19 @@ void warn_of_memory_limit(const Options& options) {
   };
   if (!options.listen.empty()) count("client_memory_bytes_max", options.client_memory_bytes_max);
   if (!options.journal_dir.empty()) count("journal_memory_bytes_max", options.journal_memory_bytes_max);
-  count("pending_bytes_max", options.pending_bytes_max);
+  count("pending_bytes_max",
+        options.pending_bytes_max + (options.listen.empty() ? 0 : datadir::uncommitted_bytes(options)));
   if (options.write_buffer_bytes)
     count("write_buffer_bytes", *options.write_buffer_bytes * 5 / 2);  // one buffer fills while another is flushed
-  count("log_cache_bytes", options.log_cache_bytes);
+  count("log_cache_bytes", datadir::cached_bytes(options));
   count("feed_bytes_max", options.feed_bytes_max);
   const MemoryLimit limit = cgroup_memory_limit();
   if (total <= limit.bytes) return;
-  log_line(
-      options.log_sink, LogLevel::warning,
-      "the options let this member use {} MiB of memory, but its cgroup allows {} MiB ({}), so the kernel may kill "
-      "it under load. Raise that limit, or lower these options: {}. See docs/tuning.md, \"Memory\"",
-      mebibytes(total), limit.bytes >> 20, limit.file.string(), shares);
+  log_line(options.log_sink, LogLevel::warning,
+           "the options let this member use {} MiB of memory, but its cgroup allows {} MiB ({}), so the kernel may "
+           "stall or kill "
+           "it under load. Raise that limit, or lower these options: {}. See docs/tuning.md, \"Memory\"",
+           mebibytes(total), limit.bytes >> 20, limit.file.string(), shares);
 }
 
 }  // namespace flotilla::db

@@ -1,6 +1,7 @@
 #include "member/apply/applier.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <exception>
 #include <iterator>
 #include <utility>
@@ -14,6 +15,8 @@ namespace flotilla::member {
 namespace {
 
 constexpr std::size_t sights_max = 16;
+/// A batch of slow commands ends after this time, because their votes and results wait for its end.
+constexpr Duration batch_time_max = std::chrono::milliseconds(100);
 
 Sizes sizes_of(const Distribution& numbers) {
   const auto number = [](Duration value) { return static_cast<std::uint64_t>(value.count()); };
@@ -87,8 +90,17 @@ void Applier::rewind(Rewind rewind) {
   schedule(lock);
 }
 
+void Applier::await_records(bool awaits) {
+  FLOTILLA_ASSERT_ON(loop_);
+  if (std::exchange(last_awaits_records_, awaits) == awaits) return;
+  std::unique_lock lock(mutex_);
+  inbox_.awaits_records = awaits;
+  schedule(lock);
+}
+
 void Applier::tick() {
   FLOTILLA_ASSERT_ON(loop_);
+  if (loop_.now() - batch_time_max > running_since_.load(std::memory_order_relaxed)) store_.machine().yield();
   const Index applied = store_.applied_index();
   const bool has_waited = std::exchange(waiting_at_, applied) == applied && waiting_for_ > applied;
   const bool confirms_more = std::exchange(waiting_for_, last_confirmed_) != last_confirmed_;
@@ -181,6 +193,7 @@ void Applier::take_inbox() {
   move_all(inbox_.entries, entries_);
   confirmed_ = inbox_.confirmed;
   batches_ = inbox_.batches;
+  awaits_records_ = inbox_.awaits_records;
   must_split_ = std::exchange(inbox_.must_split, false);
   if (const auto since = std::exchange(inbox_.submitted_at, std::nullopt)) wait_.add(loop_.now() - *since);
 }
@@ -207,7 +220,8 @@ Result<bool> Applier::step() {
   report_recorded_votes();
   const bool is_confirmed = confirmed_ > machine.ran_index();
   const auto batch = next_batch(is_confirmed);
-  const bool may_run = !batch.empty() && !lacking_ && (is_confirmed || (!machine.has_trial() && !finishing_));
+  const bool may_run =
+      !batch.empty() && !lacking_ && (is_confirmed || (!machine.has_trial() && !finishing_ && !awaits_records_));
   held_back_ = may_run && events_.hold_back && events_.hold_back();
   if (may_run && !held_back_) return run(batch, is_confirmed).map([&](bool has_run) { return has_run && has_more(); });
   is_blocked_ = machine.has_trial();
@@ -315,7 +329,9 @@ Result<bool> Applier::run(std::span<const raft::Entry> batch, bool is_confirmed)
       return fail(noted.error());
   }
   if (!is_confirmed) let_loop_publish(sights_.empty());
+  if (!is_noted) running_since_.store(begun, std::memory_order_relaxed);
   auto outcomes = is_confirmed ? store_.apply(batch) : store_.run_ahead(batch);
+  running_since_.store(Duration::max(), std::memory_order_relaxed);
   if (!is_confirmed) let_loop_publish(false);
   if (!outcomes && outcomes.error() != Errc::unknown_command) return fail(outcomes.error());
   if (std::exchange(full_, {})) {

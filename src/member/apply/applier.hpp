@@ -80,7 +80,9 @@ class Applier {
   };
   void rewind(Rewind rewind);
   std::uint64_t rewinds() const { return rewinds_asked_; }
-  /// Keeps confirmed entries from waiting for later ones. To be called at each tick.
+  /// While this is set, no command runs, because the records of the next entries are on their way.
+  void await_records(bool awaits);
+  /// Keeps votes and confirmed entries from waiting for later entries. To be called at each tick.
   void tick();
 
   /// Applies the confirmed entries in one task, because an executor that stops takes no further ones. Begins no batch
@@ -126,6 +128,7 @@ class Applier {
     unsigned batches = 1;
     std::optional<Duration> submitted_at;  ///< of the first of `entries`
     bool must_split = false;               ///< a pending batch is confirmed only in part
+    bool awaits_records = false;
     bool is_scheduled = false;
   };
   void schedule(std::unique_lock<std::mutex>& lock);
@@ -165,6 +168,7 @@ class Applier {
   bool reporting_ = false;              // guarded by mutex_: a task on the loop will report unreported_
   std::atomic<bool> retrying_ = false;  ///< a retry is queued, perhaps behind a long task
   std::atomic<bool> held_back_ = false;
+  std::atomic<Duration> running_since_ = Duration::max();  ///< of the batch whose commands run
   std::atomic<bool> waits_for_space_ = false;
   // The loop publishes and answers only while the executor is in a pending batch, and holds this mutex meanwhile.
   std::mutex publishing_mutex_;
@@ -179,6 +183,7 @@ class Applier {
   Index voted_;  ///< the last entry whose vote was reported since the last rewind
   unsigned batches_ = 1;
   bool must_split_ = false;
+  bool awaits_records_ = false;
   bool is_blocked_ = false;
   std::optional<Error> lacking_;
   Index foreign_through_;              ///< the last record that this run has not made itself
@@ -193,6 +198,7 @@ class Applier {
   Report reported_;
   std::uint64_t rewinds_asked_ = 0;
   Index last_confirmed_;
+  bool last_awaits_records_ = false;
   Index waiting_at_;  ///< what was published at the last tick, if more was confirmed then
   Index waiting_for_;
   Histogram wait_, apply_;

@@ -56,6 +56,7 @@ void Applying::pass_on(bool is_waiting) {
   const bool is_alone = confirming_.is_only_voter();
   const bool runs_ahead = !is_alone && context_.platform.loop.now() >= cautious_until_;
   Index last = runs_ahead ? core.last_index() : is_alone && !confirming_.knows_decisions() ? Index() : settled;
+  last = std::min(last, core.window_end());
   for (const Index held : {postponed_, voter.standing().held, confirming_.first_undecided()})
     last = held ? std::min(last, held.previous()) : last;
   Index direct = is_alone ? last : Index();
@@ -111,6 +112,9 @@ void Applying::stop(const Error& why) {
 
 void Applying::report(Status& status) const {
   status.command_running = slow_command_.running();
+  const auto slow = slow_command_.slow_one();
+  status.slow_command = slow ? slow->name : "";
+  status.slow_entry = slow ? state::to_text({slow->index, slow->crc}) : "";
   confirming_.report(status);
 }
 

@@ -5,9 +5,12 @@
 
 #include "base/log_sink.hpp"
 #include "member/apply/obstacle.hpp"
+#include "member/apply/suspensions.hpp"
 #include "raft/quorum.hpp"
 #include "state/earlier/rules.hpp"
 #include "state/earlier/sessions.hpp"
+#include "state/values/programs.hpp"
+#include "state/values/run_notes.hpp"
 
 namespace flotilla::member {
 namespace {
@@ -32,8 +35,12 @@ Confirming::Confirming(const Context& context, Driver& driver, Applier& applier,
       votes_(context, driver.core(), voter_),
       records_(context, driver, [this](const state::RedoSegment& segment) { return take(segment); }),
       differences_(context, driver.core()),
+      catch_up_(context.options.election_timeout),
       readable_from_(context.data_dir.inherited().readable_from) {
-  logged(driver.core().facts().applied_index.next(), driver.core().last_index());
+  for (const raft::Entry& entry : driver.core().unapplied(raft::EntryType::noop)) {
+    auto decision = state::decision_in(entry);
+    if (decision && decision->fails_entries()) waiting_.push_back(std::move(*decision));
+  }
 }
 
 // ---- the log
@@ -136,6 +143,7 @@ std::optional<Error> Confirming::misreading() const {
 }
 
 void Confirming::hold(Index entry, std::uint64_t build) {
+  if (has_failed(entry)) return;
   unwelcome_.emplace(entry, build);
   hold_first();
 }
@@ -157,6 +165,7 @@ void Confirming::resume(const std::optional<DigestAt>& installed) {
                   .is_confirmed = is_confirmed,
                   .unsure_through = std::max(before.unsure_through, given)});
     votes_.resend_from(Index{1});
+    catch_up_.reset();
   }
   rewind(voter_.own().last().next(), {});
 }
@@ -165,13 +174,14 @@ void Confirming::resume(const std::optional<DigestAt>& installed) {
 bool Confirming::take(const state::RedoSegment& segment) {
   const raft::Core& core = driver_.core();
   const Index first = voter_.agreed().next();
-  if (is_paused_ || core.has_ready() || !voter_.needs_records(is_blocked_)) return true;
+  const Index last = std::min(settled(), core.window_end());
+  const Index unrun = takes_records_ahead() ? catch_up_.records_through() : Index();
   std::vector<agreement::Vote> votes;
   for (const state::RedoRecord& record : segment.from(first)) {
     const Index index = first + votes.size();
     // Only by running an entry does this program find out whether it would misread what that writes.
     const bool is_held = index == voter_.standing().held && !misreading_;
-    if (index > settled() || (index > voter_.own().last() && !is_held && !lacks_command(index))) break;
+    if (index > last || (index > std::max(voter_.own().last(), unrun) && !is_held && !lacks_command(index))) break;
     if (!record.belongs_to(core.unapplied_at(index))) return false;
     votes.push_back(record.vote());
   }
@@ -186,11 +196,14 @@ bool Confirming::take(const state::RedoSegment& segment) {
   return true;
 }
 
+bool Confirming::lacks_decision() const {
+  return std::max(voter_.standing().decision, voter_.agreed()) < voter_.confirmed_decision();
+}
+
 void Confirming::outvoted(Index entry) {
   const raft::Entry* const command = unapplied_command(driver_.core(), entry);
   // The confirmed vote may be for a failure whose decision has not arrived here yet.
-  const bool may_have_failed = std::max(voter_.standing().decision, voter_.agreed()) < voter_.confirmed_decision();
-  if (command == nullptr || may_have_failed ||
+  if (command == nullptr || lacks_decision() ||
       !differences_.outvoted(entry, state::command_name(command->payload.view())))
     return;
   outvoted_lines_.write(context_.platform.loop.now(), context_.options.log_sink, LogLevel::warning,
@@ -199,9 +212,57 @@ void Confirming::outvoted(Index entry) {
                         entry_name(driver_.core(), entry));
 }
 
+bool Confirming::needs_records() const {
+  const raft::Core& core = driver_.core();
+  const Index window_end = core.window_end();
+  return voter_.needs_records(is_blocked_ || (window_end < core.last_index() && voter_.own().last() >= window_end));
+}
+
+// ---- catching up
+
+bool Confirming::may_catch_up() const {
+  return voter_.is_proven() && !voter_.standing().is_void && !voter_.is_wrong() && !is_paused_;
+}
+
+/// A member that takes a record without running its entry cannot tell whether it would misread what that writes. With the same
+/// declarations as the members that have run it, it does not.
+bool Confirming::has_program_of_voters() const {
+  const auto declared = [](state::Shapes shapes) {
+    for (const std::string_view label : {state::RunNotes::label, state::verified_label})
+      shapes.erase(std::string(label));
+    return shapes;
+  };
+  const state::Shapes own = declared(context_.data_dir.program().command_shapes());
+  const raft::Core& core = driver_.core();
+  const auto differs = [&](NodeId id, const state::Shapes& shapes) {
+    return id != core.id() && declared(shapes) != own;
+  };
+  const auto nodes = context_.data_dir.store().machine().nodes();
+  for (const auto& [id, shapes] : nodes->shapes) {
+    if (core.configuration().is_voter(id) && differs(id, shapes)) return false;
+  }
+  return std::ranges::none_of(core.unapplied(raft::EntryType::session), [&](const raft::Entry& entry) {
+    const auto session = state::decode_session(entry.payload.view());
+    return !session || differs(session->node_id, session->shapes);
+  });
+}
+
+void Confirming::measure_lag() {
+  const raft::Core& core = driver_.core();
+  // Nobody waits for a learner, and it may delay its entries on purpose.
+  if (!may_catch_up() || !core.configuration().is_voter(core.id()) || is_only_voter()) return catch_up_.reset();
+  const state::Store& store = context_.data_dir.store();
+  const Index applied = store.applied_index();
+  catch_up_.measure({.applied = applied,
+                     .agreed = voter_.agreed(),
+                     .confirmed = std::min(voter_.newest_confirmed(), settled()),
+                     .database_bytes = store.disk().file_bytes()},
+                    catch_up_.is_behind(applied) && has_program_of_voters());
+}
+
 std::optional<Index> Confirming::needs_snapshot() const {
-  const bool lacks_records = voter_.needs_records(is_blocked_) && (records_.is_gone() || !voter_.is_proven());
-  if (!lacks_records) return std::nullopt;
+  const bool lacks_records = needs_records() && (records_.is_gone() || !voter_.is_proven());
+  if (!lacks_records && context_.data_dir.store().applied_index() >= catch_up_.snapshot_through()) return std::nullopt;
   const Index next = context_.data_dir.store().applied_index().next();
   return voter_.may_install(next) ? std::max(next, voter_.differs()) : voter_.own().last();
 }
@@ -285,8 +346,15 @@ void Confirming::end_turn() {
   if (!core.configuration().contains(core.id()) && core.configuration_index() <= settled())
     voter_.agree_alone(core.configuration_index());
   if (const Index differs = voter_.differs(); voter_.confirmed().has(differs)) outvoted(differs);
-  const bool needs_records = voter_.is_proven() && voter_.needs_records(is_blocked_);
-  records_.want(needs_records && voter_.agreed() < settled() && !misreading() ? voter_.agreed().next() : Index());
+  if (records_.is_gone()) catch_up_.give_up_records();
+  // Further records would only pile up while the applier is busy.
+  const bool has_room = context_.data_dir.store().applied_index() >= voter_.agreed();
+  const bool wants_records = (voter_.is_proven() && needs_records()) || (takes_records_ahead() && has_room);
+  const bool has_entry = wants_records && voter_.agreed() < std::min(settled(), core.window_end());
+  // That decision may also fail the next entries, which would crash this member before it has arrived.
+  const bool awaits_decision = voter_.standing().crashed_build != 0 && voter_.standing().held && lacks_decision();
+  records_.want(has_entry && !misreading() && !awaits_decision ? voter_.agreed().next() : Index());
+  applier_.await_records(takes_records_ahead());
   hold_first();  // records may have got this member past the previous one
   context_.data_dir.store().set_readable_from(voter_.is_proven() ? readable_from_ : state::Store::never);
 }
@@ -300,6 +368,10 @@ void Confirming::tick() {
   is_tick_ = true;
   voter_.forget_old_votes(votes_.needless_through());
   differences_.tick();
+  if (++ticks_ == election_ticks(context_.options)) {
+    ticks_ = 0;
+    measure_lag();
+  }
   const Index confirmed = voter_.newest_confirmed();
   const bool waits = std::min(std::max(voter_.own().last(), voter_.standing().held), core.commit_index()) > confirmed;
   if (std::exchange(seen_confirmed_, confirmed) != confirmed || !waits) unconfirmed_since_.reset();
@@ -317,6 +389,7 @@ void Confirming::report(Status& status) const {
   status.unconfirmed = obstacle_;
   status.abstains = (voter_.standing().held && voter_.standing().crashed_build != 0) || needs_snapshot();
   differences_.report(status);
+  status.suspended_commands = list_suspended(*store.machine().nodes(), driver_.core().configuration());
   status.decision = describe_decided(*store.machine().nodes(), driver_.core().configuration(),
                                      context_.platform.wall_clock(), !status.differing_commands.empty());
 }

@@ -15,6 +15,7 @@
 #include "base/rare_line.hpp"
 #include "flotilla/status.hpp"
 #include "member/apply/applier.hpp"
+#include "member/apply/catch_up.hpp"
 #include "member/apply/differences.hpp"
 #include "member/apply/fenced_members.hpp"
 #include "member/apply/record_exchange.hpp"
@@ -60,7 +61,7 @@ class Confirming {
   /// Set if this program has the command of a confirmed entry, but would misread that. Its writes may not fit the program either,
   /// which only a snapshot lets this member check before it uses them.
   std::optional<Error> misreading() const;
-  /// Set if only a snapshot can get this member further. That must reach this entry.
+  /// Set if only a snapshot can get this member further, or if that is the quickest way. It must reach this entry.
   std::optional<Index> needs_snapshot() const;
 
   // ---- other members
@@ -103,6 +104,12 @@ class Confirming {
   void outvoted(Index entry);
   void hold_first();
   bool lacks_command(Index index) const;
+  bool lacks_decision() const;
+  bool needs_records() const;
+  bool may_catch_up() const;
+  bool takes_records_ahead() const { return voter_.agreed() < catch_up_.records_through() && may_catch_up(); }
+  bool has_program_of_voters() const;
+  void measure_lag();
 
   const Context& context_;
   Driver& driver_;
@@ -112,6 +119,8 @@ class Confirming {
   VoteExchange votes_;
   RecordExchange records_;
   Differences differences_;
+  CatchUp catch_up_;
+  unsigned ticks_ = 0;                        ///< since the lag was last measured
   std::vector<state::Decision> waiting_;      ///< logged, but not yet committed and durable here
   std::vector<state::EntryId> failed_;        ///< by the newest decision
   std::map<Index, std::uint64_t> unwelcome_;  ///< see hold(); the voter knows only the first

@@ -6,17 +6,15 @@
 
 #include "base/codec.hpp"
 #include "datadir/layout.hpp"
-#include "state/values/run_notes.hpp"
+#include "member/apply/suspensions.hpp"
 
 namespace flotilla::member {
 namespace {
 
 /// Builds are hashes themselves, so their sum identifies the set.
 std::uint64_t builds_of(const raft::Configuration& members, const state::Nodes& nodes) {
-  std::set<std::uint64_t> builds;
-  for (const auto& [id, shapes] : nodes.shapes) {
-    if (const auto notes = state::RunNotes::in(shapes); notes && members.is_voter(id)) builds.insert(notes->build);
-  }
+  const std::vector<std::uint64_t> of_voters = builds_of_voters(nodes, members);
+  const std::set builds(of_voters.begin(), of_voters.end());
   return std::accumulate(builds.begin(), builds.end(), std::uint64_t{0});
 }
 

@@ -9,30 +9,32 @@
 
 #include "base/printable.hpp"
 #include "flotilla/detail/cause.hpp"
+#include "member/apply/suspensions.hpp"
 #include "state/values/payload.hpp"
-#include "state/values/run_notes.hpp"
 
 namespace flotilla::member {
 namespace {
 
 constexpr std::chrono::microseconds decision_shown_for = std::chrono::hours(1);
 
-std::string lacking_votes(const raft::Core& core, const std::optional<agreement::Dispute>& dispute) {
-  if (!dispute || dispute->missing.empty()) return {};
+std::string names_of(const raft::Core& core, const std::vector<NodeId>& members) {
   std::vector<std::string> names;
-  for (const NodeId id : dispute->missing) {
+  for (const NodeId id : members) {
     const MemberInfo* const known = core.configuration().find(id);
     names.push_back(known == nullptr ? fmt::format("{:016x}", id.value) : known->address);
   }
-  return fmt::format(". It lacks the vote of {}", fmt::join(names, ", "));
+  return fmt::format("{}", fmt::join(names, ", "));
+}
+
+std::string lacking_votes(const raft::Core& core, const std::optional<agreement::Dispute>& dispute) {
+  return !dispute || dispute->missing.empty() ? "" : ". It lacks the vote of " + names_of(core, dispute->missing);
 }
 
 }  // namespace
 
 const raft::Entry* unapplied_command(const raft::Core& core, Index index) {
-  if (index <= core.facts().applied_index || index > core.last_index()) return nullptr;
-  const raft::Entry& entry = core.unapplied_at(index);
-  return entry.type == raft::EntryType::command ? &entry : nullptr;
+  const raft::Entry* const entry = core.find_unapplied(index);
+  return entry != nullptr && entry->type == raft::EntryType::command ? entry : nullptr;
 }
 
 std::string entry_name(const raft::Core& core, Index index) {
@@ -55,6 +57,12 @@ Error describe_obstacle(const raft::Core& core, const agreement::Voter& voter,
         "voters that are down. If all run, they were stopped while they differed: stop them, choose the one "
         "that last answered calls with `flotilla recover`, and let the others join it with empty directories",
         missing));
+  }
+  if (ruling == Ruling::wait && !dispute->lacking.empty()) {
+    return disputed(fmt::format(
+        "answers wait, because {} cannot run {}, and an earlier leader may have answered it{}. Start each such voter "
+        "with a program that has this version of the command",
+        names_of(core, dispute->lacking), entry, missing));
   }
   if (const raft::Entry* const command = unapplied_command(core, next); ruling == Ruling::wait && command != nullptr) {
     return disputed(fmt::format(
@@ -86,6 +94,10 @@ std::string describe(const state::Decision& decision) {
     case choose:
     case reopen: return fmt::format("the members have computed different writes for {}", entry);
     case fail: return fmt::format("{} has crashed or hung the members, so it has failed", entry);
+    case fail_command:
+      return fmt::format("{} has crashed or hung the members, so it has failed, and that command is suspended", entry);
+    case suspend: return fmt::format("an operator has suspended the command {}", printable(command));
+    case resume: return fmt::format("an operator has resumed the command {}", printable(command));
     case abstain: return fmt::format("an operator has asked the members to skip {}", entry);
     case dispute:
       return fmt::format(
@@ -101,16 +113,14 @@ std::string describe_decided(const state::Nodes& nodes, const raft::Configuratio
   if (nodes.decided == nullptr) return {};
   const state::Decision& newest = nodes.decided->newest;
   const bool is_news = now < newest.time + static_cast<std::uint64_t>(decision_shown_for.count()) &&
-                       (commands_differ || newest.kind != state::Decision::Kind::dispute);
+                       (commands_differ || newest.kind != state::Decision::Kind::dispute) &&
+                       newest.kind != state::Decision::Kind::suspend && newest.kind != state::Decision::Kind::resume;
   const std::string recent = is_news ? describe(newest) : std::string();
-  std::vector<std::uint64_t> builds;
-  for (const auto& [id, shapes] : nodes.shapes) {
-    const auto notes = state::RunNotes::in(shapes);
-    if (notes && members.is_voter(id)) builds.push_back(notes->build);
-  }
+  const std::vector<std::uint64_t> builds = builds_of_voters(nodes, members);
   std::set<std::string> refused;
   for (const state::CrashingInput& input : nodes.decided->inputs) {
-    if (input.has_crashed(builds)) refused.insert(printable(input.command));
+    if (input.has_crashed(builds) && !nodes.decided->suspends(input.command, {}, builds))
+      refused.insert(printable(input.command));
   }
   if (refused.empty()) return recent;
   return fmt::format("{}{}calls of '{}' with the arguments that crashed are refused until all voters run another build",

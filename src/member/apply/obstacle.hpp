@@ -13,7 +13,7 @@
 
 namespace flotilla::member {
 
-/// Returns nullptr unless the log has a command at this index that is not applied yet.
+/// Returns nullptr unless the log has a command at this index that is not applied yet, and is in memory.
 const raft::Entry* unapplied_command(const raft::Core& core, Index index);
 /// Names the entry, and its command if that is known.
 std::string entry_name(const raft::Core& core, Index index);

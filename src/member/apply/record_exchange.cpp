@@ -30,6 +30,7 @@ services::RecordsAnswer find_records(const state::RedoLog& redo_log, Index first
 }  // namespace
 
 void RecordExchange::want(Index first) {
+  const NodeId sender = std::exchange(sender_, {});
   if (std::exchange(wanted_, first) != first) {
     asked_.clear();
     awaited_ = {};
@@ -37,6 +38,9 @@ void RecordExchange::want(Index first) {
     is_lost_somewhere_ = is_promised_ = is_gone_ = false;
     wanted_since_ = context_.platform.loop.now();
     if (first && take(std::exchange(rest_, {}))) return driver_.schedule();
+  } else if (sender) {
+    if (take(std::exchange(rest_, {}))) return driver_.schedule();
+    refused(sender, false);
   }
   if (wanted_ && context_.platform.loop.now() >= ask_at_) ask_next();
 }
@@ -71,8 +75,13 @@ void RecordExchange::ask_next() {
 void RecordExchange::heard(NodeId member, const services::RecordsAnswer& answer) {
   if (!wanted_ || answer.first != wanted_) return;
   driver_.schedule();
-  if (answer.kind == RecordsKind::found && take(state::RedoSegment::parse(answer.first, answer.block))) return;
-  (answer.kind == RecordsKind::later ? is_promised_ : is_lost_somewhere_) = true;
+  if (answer.kind != RecordsKind::found) return refused(member, answer.kind == RecordsKind::later);
+  rest_ = state::RedoSegment::parse(answer.first, answer.block);
+  sender_ = member;
+}
+
+void RecordExchange::refused(NodeId member, bool is_promised) {
+  (is_promised ? is_promised_ : is_lost_somewhere_) = true;
   if (member == awaited_) ask_at_ = {};
 }
 

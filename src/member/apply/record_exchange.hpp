@@ -16,7 +16,7 @@ namespace flotilla::member {
 /// Thread: loop.
 class RecordExchange {
  public:
-  /// `take` gets the records that have arrived, and returns false if they are not the confirmed ones.
+  /// want() passes the records that have arrived to `take`, which returns false if they are not the confirmed ones.
   RecordExchange(const Context& context, Driver& driver, std::function<bool(const state::RedoSegment&)> take)
       : context_(context), driver_(driver), take_(std::move(take)) {}
 
@@ -32,12 +32,14 @@ class RecordExchange {
  private:
   bool take(state::RedoSegment segment);
   void ask_next();
+  void refused(NodeId member, bool is_promised);
 
   const Context& context_;
   Driver& driver_;
   const std::function<bool(const state::RedoSegment&)> take_;
   Index wanted_;
   state::RedoSegment rest_;  ///< the last answer, whose later records may be wanted next
+  NodeId sender_;            ///< of that answer, until it has been tried
   std::set<NodeId> asked_;   ///< in this round
   NodeId awaited_;
   Duration ask_at_{};

@@ -56,6 +56,10 @@ class SlowCommand {
     const Duration all = backlog_.empty() ? Duration() : *last_tick_ - backlog_.front().at;
     return std::chrono::duration_cast<std::chrono::milliseconds>(std::max(one, all));
   }
+  /// The running command, if it is slow.
+  std::optional<state::RunningCommandName> slow_one() const {
+    return seen_again_ && *last_tick_ - begun_ >= slow ? seen_ : std::nullopt;
+  }
   /// How many commands were slow. Thread: any.
   std::uint64_t count() const { return count_.load(std::memory_order_relaxed); }
 

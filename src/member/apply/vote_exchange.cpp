@@ -7,8 +7,6 @@ namespace flotilla::member {
 namespace {
 
 constexpr std::uint64_t votes_per_frame = 1U << 16;
-/// A leader keeps at most so many confirmed votes for members that lag. Those that need older ones ask for records.
-constexpr std::uint64_t lagging_votes_max = 1U << 20;
 
 }  // namespace
 
@@ -90,7 +88,7 @@ Index VoteExchange::needless_through() const {
     oldest = std::min(oldest, standing == nullptr ? Index() : standing->agreed);
     if (told != confirmed_.end()) oldest = std::min(oldest, told->second.through);
   }
-  return std::max(oldest, Index{newest.value - std::min(newest.value, lagging_votes_max)});
+  return oldest;
 }
 
 }  // namespace flotilla::member

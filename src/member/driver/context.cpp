@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "datadir/entry_memory.hpp"
 #include "raft/core.hpp"
 
 namespace flotilla::member {
@@ -63,6 +64,10 @@ raft::CoreOptions core_options(const Options& options, NodeId id, std::uint64_t 
   core.election_ticks = election_ticks(options);
   core.heartbeat_ticks = static_cast<unsigned>(heartbeat);
   core.tail_bytes_max = options.log_cache_bytes;
+  core.window_bytes_max = datadir::window_bytes(options);
+  core.entry_overhead_bytes = datadir::entry_overhead_bytes;
+  core.uncommitted_bytes_max = datadir::uncommitted_bytes(options);
+  core.unapplied_bytes_max = std::max<std::uint64_t>(core.unapplied_bytes_max, options.log_bytes_max);
   core.storage_stall_ticks = storage_stall_elections * core.election_ticks;
   // The commands may have been changed since they first ran. New members would then compute other data from the log,
   // and two of them would outvote the member that has the right data.

@@ -54,7 +54,9 @@ void Driver::turn() {
   scheduled_ = false;
   if (!events_.begin()) return;
   while (!stopped_ && core_.has_ready()) process(core_.take_ready());
-  if (!stopped_) events_.end();
+  if (stopped_) return;
+  read_backlog();
+  events_.end();
 }
 
 void Driver::process(raft::Ready ready) {
@@ -124,6 +126,19 @@ void Driver::read_log(const raft::LogRead& wanted) {
                      core_.loaded(follower, first, slice.prev_term, std::move(slice.entries));
                      schedule();
                    });
+}
+
+void Driver::read_backlog() {
+  const auto wanted = is_reading_backlog_ ? std::nullopt : core_.backlog_wanted();
+  if (!wanted) return;
+  is_reading_backlog_ = true;
+  log_writer_.read(wanted->first_index, Term{}, wanted->bytes_max, [this](LogWriter::Slice slice) {
+    is_reading_backlog_ = false;
+    // Either a snapshot has made these entries needless, or a file is lost, which the next check reports.
+    if (stopped_ || slice.entries.empty()) return;
+    core_.backlog_loaded(std::move(slice.entries));
+    schedule();
+  });
 }
 
 void Driver::trim_log(Index first, log::Trailing trailing) {

@@ -88,6 +88,7 @@ class Driver {
   void durable(std::uint64_t sequence);
   void release_durable();
   void read_log(const raft::LogRead& wanted);
+  void read_backlog();
   LogWriter::Events log_events();
 
   Loop& loop_;
@@ -98,6 +99,7 @@ class Driver {
   std::uint64_t durable_sequence_ = 0;
   Index durable_commit_index_;
   QuorumTimes quorum_;
+  bool is_reading_backlog_ = false;
   bool scheduled_ = false;
   bool stopped_ = false;
 };

@@ -30,9 +30,9 @@ void Skipping::hold(Index entry) {
 
 void Skipping::decided(const state::Decision& decision) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
-  if (decision.kind == state::Decision::Kind::abstain) hold(decision.entry);
-  if (decision.kind == state::Decision::Kind::abstain || decision.kind == state::Decision::Kind::fail)
-    unwanted_ = decision.entry;
+  using enum state::Decision::Kind;
+  if (decision.kind == abstain) hold(decision.entry);
+  if (decision.kind == abstain || decision.kind == fail || decision.kind == fail_command) unwanted_ = decision.entry;
 }
 
 void Skipping::tick() {

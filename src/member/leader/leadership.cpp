@@ -4,6 +4,8 @@
 
 #include "base/log_sink.hpp"
 #include "commands/command_label.hpp"
+#include "flotilla/detail/cause.hpp"
+#include "member/apply/suspensions.hpp"
 #include "member/driver/context.hpp"
 #include "schema/migration/steps.hpp"
 #include "state/access/sign_in_rows.hpp"
@@ -66,6 +68,10 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, const SharedBytes&
   // A follower answers not_leader instead, so that the caller asks the leader.
   if (auto split = parts_.second_cluster.refusal(); split && parts_.driver.core().role() == Role::leader)
     return fail(std::move(*split));
+  // Their callers would give up long before these calls had run.
+  constexpr std::uint64_t unapplied_bytes_max = 512U << 20;
+  if (const raft::Core& core = parts_.driver.core(); core.bytes_after(core.applied_index()) > unapplied_bytes_max)
+    return fail(Errc::overloaded, "too many commands wait to run on the leader. Nothing was appended. Try again later");
   // The caller tries again until its deadline, and then knows that its call had no effect. The log stays short meanwhile.
   if (parts_.confirming.is_stuck() || gate_.pauses_commands())
     return fail(Errc::proposal_dropped, "the command waits until a majority has confirmed the earlier ones");
@@ -149,7 +155,10 @@ std::optional<Error> Leadership::append(services::ForwardedCall& call, std::uint
 std::optional<Error> Leadership::append(SharedBytes timed_command) {
   FLOTILLA_ASSERT_ON(parts_.loop);
   update_command_sets();
-  command_sets_.examine(state::command_name(timed_command.view()), timed_command.view());
+  const std::string_view name = state::command_name(timed_command.view());
+  if (is_suspended(*parts_.store.machine().nodes(), parts_.driver.core().configuration(), name))
+    return Error(Errc::unknown_command, "the command is suspended", detail::Cause::skipped_entry);
+  command_sets_.examine(name, timed_command.view());
   if (auto unfit = command_sets_.refuse_timer(state::decode_command(timed_command.view()).value())) return unfit;
   parts_.driver.schedule();
   return propose(raft::EntryType::command, std::move(timed_command), parts_.timekeeper.log_time());
@@ -178,7 +187,7 @@ void Leadership::transfer_to_next(const std::function<bool(NodeId)>& is_suitable
 ChangeAnswer Leadership::carry_out(const Change& change) {
   FLOTILLA_ASSERT_ON(parts_.loop);
   parts_.driver.schedule();
-  if (change.kind == Change::Kind::skip) return parts_.arbiter.skip(change.entry);
+  if (change.is_decision()) return parts_.arbiter.carry_out(change);
   using enum Change::Kind;
   const bool may_remove = change.kind == remove || change.kind == replace || change.kind == configure;
   const ChangeAnswer answer = member::carry_out(change, {.core = parts_.driver.core(),

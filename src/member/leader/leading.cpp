@@ -9,7 +9,8 @@ Leading::Leading(const Context& context, Driver& driver, Applying& applying, con
     : context_(context),
       space_(space),
       timekeeper_(context.platform.loop, driver.core(), context.platform.wall_clock, context.options.log_sink),
-      arbiter_({context.platform.loop, driver, applying.confirming(), timekeeper_}, context.options),
+      arbiter_({context.platform.loop, driver, applying.confirming(), timekeeper_, context.data_dir.store()},
+               context.options),
       leadership_({.loop = context.platform.loop,
                    .driver = driver,
                    .store = context.data_dir.store(),
@@ -33,18 +34,19 @@ Leading::Leading(const Context& context, Driver& driver, Applying& applying, con
       fitness_(context, driver.core()),
       placement_(context, driver.core(), leadership_, space) {}
 
-void Leading::tick(bool has_caught_up) {
+void Leading::tick(const Readiness& readiness) {
   if (timekeeper_.tick() && context_.peers.consensus) context_.peers.consensus->tell_clock();
   leadership_.tick();
   arbiter_.tick();
   leadership_.advance_migration();
   timers_.advance();
   fitness_.tick();
+  const std::string& why_unfit = readiness.obstacle().empty() ? fitness_.why_unfit() : readiness.obstacle();
   const bool is_fit =
-      has_caught_up && fitness_.why_unfit().empty() && !space_.refusal() && !placement_.needs_larger_map();
+      readiness.has_caught_up() && why_unfit.empty() && !space_.refusal() && !placement_.needs_larger_map();
   if (context_.peers.consensus)
     context_.peers.consensus->tell(services::Candidacy{context_.options.priority, is_fit, context_.options.map_size});
-  placement_.tick(fitness_.why_unfit());
+  placement_.tick(why_unfit);
 }
 
 void Leading::stop() {

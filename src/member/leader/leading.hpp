@@ -9,6 +9,7 @@
 #include "member/leader/placement.hpp"
 #include "member/leader/timekeeper.hpp"
 #include "member/leader/timers.hpp"
+#include "member/report/readiness.hpp"
 
 namespace flotilla::member {
 
@@ -23,7 +24,7 @@ class Leading {
   Timers& timers() { return timers_; }
   JoinRequests& join_requests() { return join_requests_; }
 
-  void tick(bool has_caught_up);
+  void tick(const Readiness& readiness);
   void stop();
   /// Whether no timer is due within `span`. Requires: this member leads.
   bool is_idle(Duration span) const { return !timers_.due_within(span); }

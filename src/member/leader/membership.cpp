@@ -94,7 +94,9 @@ std::vector<MemberInfo> goal_of(const Change& change, std::vector<MemberInfo> me
       break;
     case Kind::configure: return change.members;
     case Kind::transfer:
-    case Kind::skip: break;
+    case Kind::skip:
+    case Kind::suspend:
+    case Kind::resume: break;
   }
   return members;
 }

@@ -21,7 +21,7 @@ class Placement {
   Placement(const Context& context, const raft::Core& core, Leadership& leadership, const Space& space)
       : context_(context), core_(core), leadership_(leadership), space_(space) {}
 
-  /// `why_unfit`: see Status::unfit_to_lead.
+  /// `why_unfit`: see Status::obstacle and Status::unfit_to_lead.
   void tick(const std::string& why_unfit);
   /// Handles a command that does not fit into this member's database. Transfers the leadership if it fits into the
   /// map of another voter, and returns whether the command should wait for the next leader. Each such transfer leads to

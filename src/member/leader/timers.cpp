@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/log_sink.hpp"
+#include "flotilla/detail/cause.hpp"
 #include "member/driver/context.hpp"
 #include "state/values/payload.hpp"
 
@@ -116,7 +117,8 @@ void Timers::append(state::DueTimers due) {
     }
     lacking_.insert(name);
     lacking_since_ = parts_.loop.now();
-    if (!reported_.insert(name).second) continue;
+    // The decision that has suspended a command has a line of its own.
+    if (detail::cause_of(*error).has(detail::Cause::skipped_entry) || !reported_.insert(name).second) continue;
     log_line(log_sink_, LogLevel::warning,
              "timers of the command '{}' wait, because not every voter has it with the same parameters, or it needs a "
              "step. They run once all "

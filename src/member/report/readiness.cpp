@@ -2,6 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <string_view>
+
+#include <fmt/format.h>
+
+#include "base/hanging_write.hpp"
 
 namespace flotilla::member {
 
@@ -9,7 +14,7 @@ namespace {
 
 /// Probes share their ids with linearizable reads, which use only smaller ones.
 constexpr std::uint64_t first_probe = std::uint64_t{3} << 62;
-/// A disk or a command that needs this long makes calls time out.
+/// A command that needs this long makes calls time out.
 constexpr std::chrono::seconds stall_max{10};
 
 }  // namespace
@@ -53,25 +58,47 @@ void Readiness::tick() {
   driver_.schedule();
 }
 
-std::string Readiness::why_not(const Status& status) const {
-  if (const auto unverified = context_.data_dir.program().unverified()) return unverified->message();
-  // Probes show this text to everybody, so it quotes no error. Other fields of the status have those.
-  if (status.fenced) return "this member cannot use its data, and waits for a copy from another member";
-  if (context_.data_dir.store().unreadable()) return "this member lacks its data, or a confirmation of it";
-  if (status.abstains) return "this member waits until the cluster has settled an entry";
-  if (status.second_cluster) return "this member has found a second cluster";
-  if (status.cannot_forward) return "this member cannot pass commands on to the leader";
+void Readiness::judge(Status& status) {
+  status.not_ready.clear();
+  status.obstacle.clear();
+  // Probes show `summary` to everybody, so it quotes no error. A reason is an obstacle if another member can do better. Clients
+  // get the `details` of that.
+  const auto add = [&](std::string_view summary, bool is_obstacle, std::string_view details = {}) {
+    if (status.not_ready.empty()) status.not_ready = summary;
+    if (is_obstacle && status.obstacle.empty()) status.obstacle = details.empty() ? summary : details;
+  };
+  const auto text_of = [](const std::optional<Error>& error) { return error ? error->message() : std::string(); };
+  const state::Store& store = context_.data_dir.store();
+  const bool are_others_ahead = status.confirmed_index > store.applied_index();
+  const std::string slow_command =
+      status.slow_command.empty() ? ""
+                                  : fmt::format("the command {} has not returned on this member", status.slow_command);
+
+  if (const auto unverified = context_.data_dir.program().unverified()) add(unverified->message(), true);
+  if (status.fenced)
+    add("this member cannot use its data, and waits for a copy from another member", true, text_of(status.diverged));
+  if (const auto unreadable = store.unreadable())
+    add("this member lacks its data, or a confirmation of it", true, unreadable->message());
+  if (status.abstains) add("this member waits until the cluster has settled an entry", false);
+  if (status.second_cluster) add("this member has found a second cluster", false);
+  if (status.cannot_forward)
+    add("this member cannot pass commands on to the leader", true, status.cannot_forward->message());
   // Such a member applies nothing, so its calls and linearizable reads time out.
-  if (status.unwritten != Unwritten::nothing) return "this member has no room to store commands";
-  if (status.command_running >= stall_max) return "commands on this member take too long";
-  if (status.log_waiting >= stall_max) return "the disk of this member does not finish a write";
+  if (status.unwritten != Unwritten::nothing)
+    add("this member has no room to store commands", true, text_of(status.refusing));
+  if (status.command_running >= stall_max) add("commands on this member take too long", are_others_ahead, slow_command);
+  if (status.log_waiting >= hanging_write) add("the disk of this member does not finish a write", true);
   const auto own = std::ranges::find(status.members, status.node_id, &MemberInfo::id);
-  if (own == status.members.end() || own->joining) return "this member has not finished joining its cluster";
-  if (!driver_.core().leader_id()) return "this member knows no leader";
-  if (is_alone()) return {};
-  if (!current_as_of_) return "this member has not caught up with the leader";
-  if (!is_registered_) return "the cluster has not recorded the start of this member yet";
-  return {};
+  if (own == status.members.end() || own->joining) add("this member has not finished joining its cluster", false);
+  if (!driver_.core().leader_id()) {
+    add("this member knows no leader", false);
+  } else if (!is_alone()) {
+    if (!current_as_of_)
+      add("this member has not caught up with the leader", are_others_ahead,
+          slow_command.empty() ? "this member is behind the majority" : slow_command);
+    if (!is_registered_) add("the cluster has not recorded the start of this member yet", false);
+  }
+  obstacle_ = status.obstacle;
 }
 
 }  // namespace flotilla::member

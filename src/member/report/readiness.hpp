@@ -1,4 +1,5 @@
-// Decides whether this member is ready: it can serve clients, and a rolling restart may go on to stop the next member.
+// Decides whether this member is ready: it can serve clients, and a rolling restart may go on to stop the next member. The same list of
+// reasons tells clients to leave it, and a leader to give up its leadership.
 //
 // A member cannot tell from its own log whether it is behind. So it asks the leader for the commit index from time to
 // time, as a linearizable read does, and measures how long it takes until it has applied that entry.
@@ -26,8 +27,10 @@ class Readiness {
   /// The cluster has recorded this start of the member, and its commands.
   void session_registered() { is_registered_ = true; }
   bool has_caught_up() const { return current_as_of_ && is_registered_; }
-  /// Returns the text for Status::not_ready. Requires: all other fields of `status` are filled in.
-  std::string why_not(const Status& status) const;
+  /// Sets Status::not_ready and Status::obstacle. Requires: all other fields are filled in.
+  void judge(Status& status);
+  /// As of the last judge().
+  const std::string& obstacle() const { return obstacle_; }
 
  private:
   struct Probe {
@@ -48,6 +51,7 @@ class Readiness {
   /// This member has applied all entries that were committed at this time. It is nullopt while the member is behind.
   std::optional<Duration> current_as_of_;
   bool is_registered_ = false;
+  std::string obstacle_;
 };
 
 }  // namespace flotilla::member

@@ -28,7 +28,7 @@ void Reporting::end_turn() {
 }
 
 void Reporting::update_readiness(Status& status) {
-  status.not_ready = readiness_.why_not(status);
+  readiness_.judge(status);
   is_ready_ = status.not_ready.empty();
 }
 

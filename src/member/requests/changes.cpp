@@ -138,7 +138,7 @@ bool Changes::is_transferred(const Pending& pending, const raft::Core& core) {
 }
 
 bool Changes::is_committed(Pending& pending, const raft::Core& core) {
-  const bool in_force = pending.request.change.kind == Change::Kind::skip ||
+  const bool in_force = pending.request.change.is_decision() ||
                         (core.configuration_index() <= core.commit_index() && !core.configuration().joint());
   if (pending.stage == Stage::appended && core.commit_index() >= pending.position.index) {
     if (core.term_at(pending.position.index) == pending.position.term) return in_force;

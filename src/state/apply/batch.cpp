@@ -61,6 +61,16 @@ bool leaves_request_open(const CommandPayload& payload, const Error& error, cons
   return error == Errc::session_full || (payload.caller.secret && model::is_unknown_token(error));
 }
 
+/// It names both limits, because members may have stopped at different ones.
+Error over_budget(std::string_view command, const ReadBudget& budget) {
+  return {
+      Errc::command_failed,
+      fmt::format("the command {} had no effect, because it has read more than its budget of {} rows or {} bytes. Look "
+                  "for a loop that never ends, as on a cycle in the data. Otherwise, divide the work among several "
+                  "commands, or register a larger read_budget()",
+                  command, budget.rows, budget.bytes)};
+}
+
 /// Whether the caller has given the call a request id.
 bool is_named(const CommandPayload& payload) {
   return !payload.request.is_timer() && !payload.request.id.empty();
@@ -142,6 +152,7 @@ Result<BatchStep> Batch::run(std::span<const raft::Entry> entries) {
     if (state_.large_value_bytes() >= written_bytes_wanted || txn_->is_full()) break;
     if (parts_.effects != nullptr && parts_.effects->size() >= written_bytes_wanted) break;
     if (has_called_ && parts_.earlier_runs.failed.contains(entry.index.value)) break;
+    if (parts_.running.must_yield.load(std::memory_order_relaxed) && !parts_.earlier_runs.knows_commands()) break;
   }
   return BatchStep::done;
 }
@@ -232,6 +243,11 @@ bool Batch::has_crashed_members(const CommandPayload& call) const {
          });
 }
 
+bool Batch::is_suspended(const CommandPayload& call) const {
+  return applied_.decided != nullptr && rules_.suspends_commands &&
+         applied_.decided->suspends(call.name, call.caller.name, parts_.voter_shapes.programs().builds());
+}
+
 void Batch::answer(const CallId& call, const raft::Entry& entry, Result<Bytes> result) {
   if (!result) effect_.code = static_cast<std::uint16_t>(result.error().code().value());
   outcomes_.push_back({call, entry.index, entry.term, std::move(result)});
@@ -251,10 +267,11 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
   const CommandFn* command = payload.name == after_recovery_command
                                  ? &after_recovery()
                                  : earlier::find_command(parts_.commands, entry, payload.name);
-  // A disputed entry must fail alike on all members, whatever their programs know of its command.
-  const bool is_disputed = parts_.safeguards.disputed.contains(id_of(entry));
+  // These entries must fail alike on all members, whatever their programs know of the command.
+  const bool is_listed = parts_.safeguards.suspended.contains(id_of(entry));
+  const bool is_disputed = !is_listed && parts_.safeguards.disputed.contains(id_of(entry));
   static const CommandFn absent;
-  if (command == nullptr && is_disputed) command = &absent;
+  if (command == nullptr && (is_listed || is_disputed)) command = &absent;
   if (command == nullptr) {
     return fail(Errc::unknown_command,
                 fmt::format("entry {} of the log runs the command '{}', which this program has not registered",
@@ -262,12 +279,15 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
   }
   parts_.voter_shapes.update(parts_.commands, parts_.sessions, applied_);
   rules_ = earlier::rules_of(entry, payload, parts_.voter_shapes.programs());
-  const auto refusal = is_disputed ? std::nullopt : parts_.voter_shapes.refuse(payload, version, entry.index);
+  const auto refusal =
+      is_listed || is_disputed ? std::nullopt : parts_.voter_shapes.refuse(payload, version, entry.index);
   if (!refusal) return fail(refusal.error());
   // Such a call leaves no trace: its timer stays, and its request id can be used again.
   const bool too_early = *refusal && **refusal == Errc::unknown_command;
   if (version != 1 || applied_.versions != nullptr) note_version(payload.name, {version, entry.index});
   if (auto known = parts_.sessions.admit(payload)) return answer(std::move(*known));
+  const bool suspended = is_listed || (!is_disputed && !too_early && is_suspended(payload));
+  if (suspended && payload.request.is_timer()) return finish(entry, {fail(Errc::unknown_command, "the timer waits")});
 
   if (payload.request.is_timer() && !too_early) {
     const int code = end_timer(payload.request.id);
@@ -291,6 +311,7 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
       return BatchStep::done;
     }
   }
+  if (suspended) return execute(*command, entry, suspended_error(payload.name));
   if (is_disputed) return execute(*command, entry, disputed_error(payload.name, entry.index));
   if (!*refusal && parts_.safeguards.skipped.contains(id_of(entry))) {
     return execute(*command, entry, skipped_error(payload.name, entry.index));
@@ -445,6 +466,8 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   has_called_ = true;
   state_.begin_command(entry.term, entry.index, time_of(entry), rules_);
   state_.set_digest_before(applied_.digest);
+  if (rules_.limits_reads && !is_library_command(payload.name))
+    state_.reads() = ReadCount(parts_.commands.read_budget_of(payload.name));
   auto reads = parts_.monitor.record_reads(payload, state_);
   parts_.running.command.store(&command, std::memory_order_relaxed);
   parts_.running.crc.store(entry.crc, std::memory_order_relaxed);
@@ -498,6 +521,7 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
                                            "Correct that, and start the member again",
                                            payload.name, entry.index.value, *cannot_run));
   }
+  if (state_.reads().is_over()) return Ending{fail(over_budget(payload.name, state_.reads().budget()))};
   // This error counts, because what the command returned or threw may only be a consequence of it.
   if (const auto& misuse = state_.misuse(); misuse && rules_.is_strict && detail::parts_of_error(*misuse)) {
     ending = {fail(*misuse)};  // a typed error must begin with its name

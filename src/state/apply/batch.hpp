@@ -40,6 +40,7 @@ struct RunningNow {
   std::atomic<const CommandFn*> command{nullptr};
   std::atomic<std::uint32_t> crc{0};  ///< of its entry
   std::atomic<std::uint64_t> index{0};
+  std::atomic<bool> must_yield{false};  ///< see StateMachine::yield()
 };
 
 /// How a command ended.
@@ -62,6 +63,9 @@ struct EarlierRuns {
   bool sweep_failed = false;
   /// See commit_writes().
   unsigned refused_commits = 0;
+
+  /// Whether a batch that ends early would forget something for which a command had to run.
+  bool knows_commands() const { return !failed.empty() || !out_of_memory.empty(); }
 };
 
 /// How far a run got.
@@ -129,6 +133,7 @@ class Batch {
   Result<void> upgrade_format(const raft::Entry& entry);
   void apply_decision(const raft::Entry& entry);
   bool has_crashed_members(const CommandPayload& call) const;
+  bool is_suspended(const CommandPayload& call) const;
   void ran(const raft::Entry& entry);
   void answer(const CallId& call, const raft::Entry& entry, Result<Bytes> result);
   Result<BatchStep> apply_command(const raft::Entry& entry);

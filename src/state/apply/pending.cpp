@@ -117,9 +117,10 @@ void StateMachine::forget_from(Index index) {
 Index StateMachine::follow_failures() {
   FLOTILLA_ASSERT(ran_.index == published_.index);
   const EntryId next{ran_.index.next()};
-  safeguards_.disputed.erase(safeguards_.disputed.begin(), safeguards_.disputed.lower_bound(next));
+  for (SkippedEntries* const failed : {&safeguards_.disputed, &safeguards_.suspended})
+    failed->erase(failed->begin(), failed->lower_bound(next));
   Index first;
-  for (const SkippedEntries* const failed : {&safeguards_.skipped, &safeguards_.disputed}) {
+  for (const SkippedEntries* const failed : {&safeguards_.skipped, &safeguards_.disputed, &safeguards_.suspended}) {
     const auto has_run = [this](const EntryId& id) {
       const auto records = records_from(id.index);
       return !records.empty() && records.front().entry_crc == id.crc && !records.front().is_decided;

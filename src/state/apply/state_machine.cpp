@@ -91,6 +91,7 @@ Result<std::vector<Outcome>> StateMachine::apply(Database& database, std::span<c
   if (!records_.empty()) entries = entries.first(records_.size());
   is_ahead_ = manner.is_ahead;
   must_end_ = false;
+  running_.must_yield.store(false, std::memory_order_relaxed);
   earlier_runs_ = {};
   committed_bytes_ = 0;
   // If an exception leaves this function, this fault stays, because the sessions in memory may then differ from their
@@ -118,6 +119,7 @@ Result<void> StateMachine::apply_without_exceptions(Database& database, std::spa
     while (!entries.empty() && committed_bytes_ < committed_bytes_max && !must_end_) {
       if (auto applied = apply_range(database, entries, outcomes); !applied) return applied;
       entries = entries.last(entries.back().index - ran_.index);
+      if (running_.must_yield.load(std::memory_order_relaxed) && !earlier_runs_.knows_commands()) break;
     }
     return {};
   } catch (const std::bad_alloc&) {

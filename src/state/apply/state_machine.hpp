@@ -102,6 +102,8 @@ class StateMachine {
   std::shared_ptr<const FailedTimerCounts> failed_timers() const;
   /// The command that runs now, if any, and the index of its entry. Must not overlap with Store::close().
   std::optional<RunningCommandName> running() const;
+  /// Makes the running Store::apply() or run_ahead() return after its present command, without the rest of its entries.
+  void yield() noexcept { running_.must_yield.store(true, std::memory_order_relaxed); }
   const std::shared_ptr<CallMonitor>& monitor() const noexcept { return monitor_; }
   bool has_pending() const;
   /// Whether the members that are published include the one that serve() has named, or once did. True without such a call.

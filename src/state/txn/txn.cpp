@@ -23,6 +23,8 @@ constexpr std::string_view table_ended =
 constexpr std::string_view read_table_ended =
     "a table was used after its read transaction had ended or was replaced; take it from the new one";
 
+constexpr std::uint64_t search = ReadBudget::rows_per_search;
+
 /// The transaction of the command that runs on this thread.
 detail::WriteTxnState& running() {
   if (detail::running_command.state == nullptr) {
@@ -55,6 +57,13 @@ std::vector<ReadTxn::Timer> list_timers(detail::TxnState& txn, MDB_dbi reserved,
   return timers;
 }
 
+/// Finds a value for a command.
+std::optional<std::string_view> get_counted(detail::TxnState& txn, unsigned handle, std::string_view key) {
+  const auto value = txn.get_in(handle, key);
+  txn.reads().add_or_throw(search, value ? key.size() + value->size() : 0);
+  return value;
+}
+
 std::optional<std::string> to_owned(std::optional<std::string_view> view) {
   if (!view) return std::nullopt;
   return std::string(*view);
@@ -79,28 +88,28 @@ detail::CursorState& Cursor::state() const {
 }
 
 bool Cursor::first() {
-  return state().first();
+  return state().counted(state().first(), search);
 }
 bool Cursor::last() {
-  return state().last();
+  return state().counted(state().last(), search);
 }
 bool Cursor::seek(std::string_view key) {
-  return state().seek(key);
+  return state().counted(state().seek(key), search);
 }
 bool Cursor::find(std::string_view key) {
-  return state().find(key);
+  return state().counted(state().find(key), search);
 }
 bool Cursor::find(std::string_view key, std::string_view value) {
-  return state().find(key, value);
+  return state().counted(state().find(key, value), search);
 }
 bool Cursor::next() {
-  return state().next();
+  return state().counted(state().next(), 1);
 }
 bool Cursor::previous() {
-  return state().previous();
+  return state().counted(state().previous(), 1);
 }
 bool Cursor::next_key() {
-  return state().next_key();
+  return state().counted(state().next_key(), 1);
 }
 bool Cursor::valid() const noexcept {
   return state_ && state_->valid();
@@ -148,9 +157,11 @@ bool Range::read_on() {
   if (ahead_->present != nullptr) {
     const std::string_view last = cursor.key();
     cursor.end_run(last);
+    cursor.counted(false, 0);  // throws if that run has used up the budget
     if (!is_inside(last)) return false;
   }
-  if (!cursor.may_run()) return (backward_ ? cursor.previous() : cursor.next()) && is_inside(cursor.key());
+  if (!cursor.may_run())
+    return (backward_ ? cursor.previous() : cursor.next()) && is_inside(cursor.key()) && cursor.counted(true, 1);
   const std::span<const KeyValue> run = cursor.run_on(backward_);
   if (run.empty()) return false;
   const auto end = is_inside(run.back().first) ? run.end() : std::ranges::find_if_not(run, is_inside, &KeyValue::first);
@@ -244,7 +255,7 @@ std::optional<std::string_view> Table::get(std::string_view key) const {
   detail::TxnState& state = txn();
   if (state.query() != nullptr) state.query()->read_key(handle_, key);
   if (!in_command_) return static_cast<detail::ReadTxnState&>(state).get_in(handle_, key);
-  const auto value = state.get_in(handle_, key);
+  const auto value = get_counted(state, handle_, key);
   if (!value) return std::nullopt;
   return state.keep(handle_, key, *value);
 }
@@ -253,12 +264,14 @@ bool Table::contains(std::string_view key) const {
   if (!in_command_) return get(key).has_value();
   detail::TxnState& state = txn();
   if (state.query() != nullptr) state.query()->read_key(handle_, key);
+  state.reads().add_or_throw(search, 0);
   return state.get_in(handle_, key).has_value();  // without the copy that get() may make
 }
 
 bool Table::contains(std::string_view key, std::string_view value) const {
   detail::TxnState& state = txn();
   if (state.query() != nullptr) state.query()->read_key(handle_, key);
+  if (in_command_) state.reads().add_or_throw(search, key.size() + value.size());
   if (kind_ == TableKind::plain) return state.get_in(handle_, key) == value;
   return state.contains_pair(state.dbi(handle_), key, value);
 }
@@ -302,6 +315,7 @@ Range Table::values(std::string_view key) const {
 std::uint64_t Table::size() const {
   detail::TxnState& state = txn();
   if (state.query() != nullptr) state.query()->read_table(handle_);
+  if (in_command_) state.reads().add_or_throw(search, 0);
   return state.size_of(handle_);
 }
 
@@ -451,7 +465,9 @@ bool WriteTxn::cancel(std::string_view timer) {
 }
 
 std::vector<ReadTxn::Timer> WriteTxn::timers(std::size_t count_max, std::string_view after) const {
-  return list_timers(running(), running().reserved(), count_max, after);
+  auto timers = list_timers(running(), running().reserved(), count_max, after);
+  running().reads().add_or_throw(search + timers.size(), 0);
+  return timers;
 }
 
 LogTime WriteTxn::time() const {

@@ -24,6 +24,7 @@ void TxnState::detach_cursors() noexcept {
   while (cursors_ != nullptr) {
     CursorState* const cursor = cursors_;
     cursors_ = cursor->next_cursor_;
+    cursor->count_run();
     cursor->cursor_.reset();
     cursor->valid_ = false;
     cursor->ahead_.present = nullptr;
@@ -196,12 +197,14 @@ CursorState::CursorState(TxnState* txn, unsigned handle, TableKind kind) : txn_(
 
 CursorState::~CursorState() {
   if (txn_ == nullptr) return;
+  count_run();
   if (ahead_.present != nullptr) report(ahead_.present->first);
   (previous_cursor_ != nullptr ? previous_cursor_->next_cursor_ : txn_->cursors_) = next_cursor_;
   if (next_cursor_ != nullptr) next_cursor_->previous_cursor_ = previous_cursor_;
 }
 
 void CursorState::close() noexcept {
+  count_run();
   if (ahead_.present != nullptr) report(ahead_.present->first);
   if (ahead_.present != nullptr) std::tie(key_, value_) = *std::exchange(ahead_.present, nullptr);
   quiet_steps_ = 0;
@@ -268,6 +271,7 @@ std::span<const KeyValue> CursorState::run_on(bool backward) {
     run = kept_run_;
   }
   std::tie(key_, value_) = run.back();
+  run_begin_ = run.data();
   return run;
 }
 

@@ -22,6 +22,7 @@
 #include "engine/pairs/pairs.hpp"
 #include "flotilla/txn.hpp"
 #include "state/txn/query_scope.hpp"
+#include "state/txn/read_count.hpp"
 #include "state/txn/running_command.hpp"
 
 namespace flotilla::state {
@@ -69,6 +70,9 @@ class TxnState {
   /// Tells that query how far the loops over its open ranges have come.
   void report_runs() const noexcept;
 
+  /// Of the running command. A read transaction counts nothing.
+  state::ReadCount& reads() noexcept { return reads_; }
+
   /// Remembers an error of LMDB that is not the caller's fault. Only the first one counts.
   void fault(int code, std::string_view doing);
   const std::optional<Error>& fault() const noexcept { return fault_; }
@@ -106,6 +110,7 @@ class TxnState {
 
   CursorState* cursors_ = nullptr;  ///< list of all open cursors
   QueryScope* query_ = nullptr;
+  state::ReadCount reads_;
 };
 
 /// A read transaction. After its end it stays in the database's pool, with its LMDB transaction, until it is used
@@ -209,8 +214,14 @@ class CursorState {
   std::span<const KeyValue> run_on(bool backward);
   /// Ends a run, and tells a running query that the keys up to this one were looked at.
   void end_run(std::string_view key) noexcept {
+    count_run();
     ahead_.present = nullptr;
     report(key);
+  }
+  /// Counts a move of a command as so many rows, with the bytes of the pair if it has `found` one. Returns `found`.
+  bool counted(bool found, std::uint64_t rows) {
+    if (command_ != 0 && txn_ != nullptr) txn_->reads().add_or_throw(rows, found ? key_.size() + value_.size() : 0);
+    return found;
   }
   /// Is cleared when the transaction ends.
   PairsAhead& ahead() noexcept { return ahead_; }
@@ -227,6 +238,15 @@ class CursorState {
   static constexpr std::uint64_t single_steps = 4;
   void report(std::string_view key) const noexcept {
     if (txn_ != nullptr && txn_->query() != nullptr) txn_->query()->reached(trail_, key);
+  }
+  /// Counts the pairs of a run that its loop has reached. To be called once, when the run ends.
+  void count_run() noexcept {
+    if (command_ == 0 || ahead_.present == nullptr) return;
+    std::uint64_t bytes = 0;
+#pragma GCC unroll 4
+    for (const KeyValue* pair = run_begin_; pair != ahead_.present + 1; ++pair)
+      bytes += pair->first.size() + pair->second.size();
+    txn_->reads().add(static_cast<std::uint64_t>(ahead_.present + 1 - run_begin_), bytes);
   }
   /// Closes LMDB's cursor, and goes back from the end of a run to the pair that its loop has reached.
   void close() noexcept;
@@ -259,8 +279,12 @@ class CursorState {
   /// Moves to the first pair that is not before the one on which the cursor stood. `same`: whether it is that pair.
   bool find_place(bool& same);
   /// Whether a write has closed LMDB's cursor.
-  bool displaced() const noexcept { return cursor_ == nullptr; }
-  bool duplicates() const noexcept { return kind_ == TableKind::sorted_duplicates; }
+  bool displaced() const noexcept {
+    return cursor_ == nullptr;
+  }
+  bool duplicates() const noexcept {
+    return kind_ == TableKind::sorted_duplicates;
+  }
 
   std::shared_ptr<ReadTxnState> kept_txn_;  // ends after LMDB's cursor
   TxnState* txn_;                           ///< nullptr after the end of the transaction
@@ -269,6 +293,7 @@ class CursorState {
   TableKind kind_;
   std::unique_ptr<state::PairCursor> cursor_;
   PairsAhead ahead_;
+  const KeyValue* run_begin_ = nullptr;
   std::vector<KeyValue> kept_run_;  ///< a run after TxnState::keep()
   std::uint64_t quiet_steps_ = 0;   ///< since the last write
   bool valid_ = false;

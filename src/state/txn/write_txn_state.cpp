@@ -111,6 +111,7 @@ void WriteTxnState::begin_command(Term term, Index index, std::uint64_t time, co
   checksums_.begin_command();
   written_ = {};
   written_bytes_ = 0;
+  reads() = {};
   timers_ = 0;
   term_ = term;
   index_ = index;

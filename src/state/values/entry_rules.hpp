@@ -46,6 +46,8 @@ struct EntryRules {
   bool needs_name_edits = true;            ///< otherwise, a new name in an old position is a rename
   bool judges_final_state = true;     ///< otherwise, a commit cascades and checks unique keys after each of its writes
   bool passes_failed_commits = true;  ///< a rerun of a transaction goes on where an earlier one has failed
+  bool limits_reads = true;           ///< see ReadBudget
+  bool suspends_commands = true;
 
   /// A number of rows per second that stands for an adaptive pace. New entries have StepDetails::is_adaptive instead.
   std::optional<std::uint32_t> adaptive_number = {};

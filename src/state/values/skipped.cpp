@@ -49,6 +49,15 @@ Error disputed_error(std::string_view command, Index index) {
           detail::Cause::dispute};
 }
 
+Error suspended_error(std::string_view command) {
+  return {
+      Errc::command_failed,
+      fmt::format("the command {} had no effect, because it is suspended. Either it has kept crashing the members, or "
+                  "an operator has suspended it. `flotilla status` says for whom, and until when",
+                  command),
+      detail::Cause::skipped_entry};
+}
+
 Error crashing_input_error(std::string_view command, Index index) {
   return {
       Errc::command_failed,

@@ -37,5 +37,7 @@ Error skipped_error(std::string_view command, Index index);
 Error disputed_error(std::string_view command, Index index);
 /// The result of a later call with the same arguments.
 Error crashing_input_error(std::string_view command, Index index);
+/// The result of a call whose command is suspended for its caller.
+Error suspended_error(std::string_view command);
 
 }  // namespace flotilla::state

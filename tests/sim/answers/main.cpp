@@ -19,9 +19,22 @@ using flotilla::sim::answers::World;
 constexpr std::uint64_t seeds_per_repetition = 20;
 /// So many seeds must reach everything in `required`, because they would otherwise prove little.
 constexpr std::uint64_t seeds_for_coverage = 40;
-constexpr std::array required = {"crashed entries", "disputed entries", "events",         "hangs",
-                                 "held entries",    "lost_disk",        "outvoted calls", "reads",
-                                 "refused reads",   "successful calls", "retries",        "snapshots"};
+constexpr std::array required = {"crashed entries",
+                                 "disputed entries",
+                                 "events",
+                                 "hangs",
+                                 "held entries",
+                                 "lost_disk",
+                                 "outvoted calls",
+                                 "reads",
+                                 "refused reads",
+                                 "successful calls",
+                                 "retries",
+                                 "snapshots",
+                                 "checks of progress",
+                                 "commands that kept crashing",
+                                 "starts with a backlog on the disk",
+                                 "suspensions that fail entries"};
 
 /// World catches the exception and reports it.
 [[noreturn]] void throw_broken(const char* expression, const char* file, int line) {

@@ -1,7 +1,7 @@
 #include "program.hpp"
 
+#include <chrono>
 #include <sstream>
-#include <utility>
 
 #include <fmt/format.h>
 
@@ -40,11 +40,21 @@ Link Link::of(std::string_view text) {
   return link;
 }
 
-Commands program(unsigned build, testing::Machine& machine, std::size_t number, std::function<void()> hangs) {
+Commands program(unsigned build, testing::Machine& machine, std::size_t number, const Hooks& hooks) {
   Commands commands;
+  commands.add(std::string(ring_later), [](WriteTxn& txn, const Args& args) {
+    return txn.schedule_after(std::chrono::milliseconds(100), "ring", {args[0]});
+  });
+  commands.add("ring", [hooks](WriteTxn& txn, const Args& args) {
+    hooks.begins();
+    return txn.table(ring_later).put(args[0], "").map([] { return Bytes(); });
+  });
   commands.add(std::string(command_name),
-               [build, &machine, number, hangs = std::move(hangs)](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+               [build, &machine, number, hooks](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+                 hooks.begins();
                  const Call call = Call::of(args);
+                 if (call.mistake == Mistake::slow_some && (call.victims >> number) % 2 == 1)
+                   machine.take_time(std::chrono::milliseconds(1U << call.id % 12));
                  const Link before = Link::of(txn.table(last_table).get("link").value_or(""));
                  std::uint64_t input = call.id;
                  if (call.mistake == Mistake::edited_write) input += build;
@@ -53,7 +63,7 @@ Commands program(unsigned build, testing::Machine& machine, std::size_t number, 
                  txn.table(links_table).put(std::to_string(call.id), link);
                  if (crashes(call, build, number)) machine.crash();
                  if (call.mistake == Mistake::hangs_some && (call.victims >> number) % 2 == 1) {
-                   hangs();
+                   hooks.hangs();
                    machine.hang();
                  }
                  if (call.mistake == Mistake::edited_check && call.victims == build)

@@ -23,16 +23,19 @@ enum class Mistake : std::uint8_t {
   edited_check,   ///< one build refuses the call
   edited_result,  ///< the builds write the same, but return different results
   clock,          ///< writes what the member's clock shows
+  slow_some,      ///< is slow on the machines that Call::victims has as bits
   crashes_all,
   crashes_some,   ///< crashes the machines that Call::victims has as bits
   crashes_build,  ///< crashes the build Call::victims
   hangs_some      ///< never returns on the machines that Call::victims has as bits
 };
-inline constexpr std::array<std::string_view, 9> mistake_names = {"none",          "edited_write",  "edited_check",
-                                                                  "edited_result", "clock",         "crashes_all",
-                                                                  "crashes_some",  "crashes_build", "hangs_some"};
+inline constexpr std::array<std::string_view, 10> mistake_names = {
+    "none",      "edited_write", "edited_check", "edited_result", "clock",
+    "slow_some", "crashes_all",  "crashes_some", "crashes_build", "hangs_some"};
 inline constexpr unsigned builds = 3;
 inline constexpr std::string_view command_name = "append";
+/// Starts a timer, which writes the command's argument as a key to the table of this name.
+inline constexpr std::string_view ring_later = "ring_later";
 /// Has the link of each call.
 inline constexpr std::string_view links_table = "links";
 
@@ -57,8 +60,13 @@ struct Link {
   friend bool operator==(const Link&, const Link&) = default;
 };
 
-/// Returns the commands of one build, for the machine with this number. They call `hangs` before they hang.
-Commands program(unsigned build, testing::Machine& machine, std::size_t number, std::function<void()> hangs);
+/// How the commands tell the simulator what they do.
+struct Hooks {
+  std::function<void()> begins;
+  std::function<void()> hangs;  ///< runs before a mistake hangs the command
+};
+/// Returns the commands of one build, for the machine with this number.
+Commands program(unsigned build, testing::Machine& machine, std::size_t number, const Hooks& hooks);
 /// The newest link; its length is 0 if there is none.
 Link last_link(const ReadTxn& txn);
 std::optional<Link> link_of(const ReadTxn& txn, std::uint64_t call);

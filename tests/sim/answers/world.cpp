@@ -46,11 +46,12 @@ World::World(std::uint64_t seed, bool verbose) : verbose_(verbose), scheduler_(s
   }
   mistake_rate_ = scheduler_.chance(0.3) ? 0.2 : 0.03;
   trailing_entries_ = scheduler_.chance(0.5) ? 8 : 10'000;
+  has_little_memory_ = scheduler_.chance(0.5);
 }
 
 std::string World::plan() const {
-  std::string text = fmt::format("{} voters, {} trailing entries; mistakes at a rate of {}:", voters_,
-                                 trailing_entries_, mistake_rate_);
+  std::string text = fmt::format("{} voters, {} trailing entries, {} memory; mistakes at a rate of {}:", voters_,
+                                 trailing_entries_, has_little_memory_ ? "little" : "much", mistake_rate_);
   for (const Mistake one : mistakes_) text += fmt::format(" {}", mistake_names.at(static_cast<std::size_t>(one)));
   text += "; faults:";
   for (const Fault one : faults_) text += fmt::format(" {}", fault_names.at(static_cast<std::size_t>(one)));
@@ -86,6 +87,10 @@ World::Host& World::add_host() {
   options.batch_entries_max = 1 + scheduler_.below(16);
   if (scheduler_.chance(0.1)) options.write_buffer_bytes = 0;
   options.trailing_entries = trailing_entries_;
+  if (has_little_memory_) {
+    options.batch_bytes_max = 256;
+    options.log_cache_bytes = scheduler_.below(8000);
+  }
   options.checkpoint_interval = scheduler_.chance(0.5) ? 1s : 10s;
   options.log_sink = [this, &host](LogLevel, std::string_view line) {
     tell(fmt::format("{} {}", host_name(host.number), line));
@@ -105,11 +110,13 @@ void World::start(Host& host) {
   host.started_at = scheduler_.now();
   tell(fmt::format("{} starts with build {}", host.machine->host(), host.build));
   const unsigned crashes = host.crashes;
-  const auto started =
-      host.machine->start(program(host.build, *host.machine, host.number, [this, &host] { hangs(host); }));
+  const auto started = host.machine->start(
+      program(host.build, *host.machine, host.number,
+              {.begins = [this, &host] { begins(host); }, .hangs = [this, &host] { hangs(host); }}));
   if (started) {
     host.id = host.machine->member().storage().identity().node_id;
     if (host.machine->member().storage().inherited().held) count("held entries");
+    if (host.machine->member().core().backlog_wanted()) count("starts with a backlog on the disk");
     if (scheduler_.chance(0.5)) subscribe(host);
   } else if (started.error() == Errc::removed) {
     host.is_removed = true;
@@ -195,7 +202,9 @@ void World::watch() {
     for (const raft::Entry& entry : core.unapplied(raft::EntryType::noop)) {
       const auto decision = entry.index <= core.commit_index() ? state::decision_in(entry) : std::nullopt;
       if (decision && decision->fails_entries() && decisions_.insert(entry.index).second)
-        count(decision->kind == state::Decision::Kind::fail ? "crashed entries" : "disputed entries");
+        count(decision->suspends()                            ? "suspensions that fail entries"
+              : decision->kind == state::Decision::Kind::fail ? "crashed entries"
+                                                              : "disputed entries");
     }
   }
 }
@@ -266,6 +275,7 @@ std::string World::run() try {
   const Duration end = scheduler_.now() + faulty_time;
   run_until([&] { return scheduler_.now() >= end; }, 2 * faulty_time, {});
   recover();
+  if (failure_.empty()) stall();
   if (failure_.empty()) check_final_history();
   return failure_;
 } catch (const std::exception& thrown) {

@@ -31,11 +31,12 @@ enum class Fault : std::uint8_t {
   lost_leader,  ///< kills the leader soon after a call with a mistake, and keeps it down as in an outage
   transfer,
   growth,
-  removal
+  removal,
+  suspension  ///< the operator suspends the command
 };
-inline constexpr std::array<std::string_view, 11> fault_names = {"kill",      "close",  "power_loss", "pause",
+inline constexpr std::array<std::string_view, 12> fault_names = {"kill",      "close",  "power_loss", "pause",
                                                                  "partition", "outage", "lost_disk",  "lost_leader",
-                                                                 "transfer",  "growth", "removal"};
+                                                                 "transfer",  "growth", "removal",    "suspension"};
 
 /// How often things have happened, by their names.
 using Counts = std::map<std::string, std::uint64_t, std::less<>>;
@@ -51,6 +52,7 @@ class World {
   std::uint64_t trace() const { return trace_.hash() + scheduler_.steps(); }
 
  private:
+  enum class Stall : std::uint8_t { none, slow, hung };
   struct Host {
     std::size_t number = 0;
     std::unique_ptr<testing::Machine> machine;
@@ -60,8 +62,9 @@ class World {
     Duration started_at{};
     Duration down_until{};  ///< no supervisor starts it before
     bool is_removed = false;
-    std::uint64_t seen = 0;  ///< the most links that a read has shown here
-    Index published;         ///< as last checked
+    Stall stall = Stall::none;  ///< what happens to each command here
+    std::uint64_t seen = 0;     ///< the most links that a read has shown here
+    Index published;            ///< as last checked
     Subscription subscription;
 
     bool running() const { return machine->running(); }
@@ -104,6 +107,11 @@ class World {
   void act_as_operator();
   void skip(Host& leader);
 
+  // world_stalls.cpp
+  void stall();
+  void begins(Host& host);
+  void expect_progress(Host& host, Duration since);
+
   Host& any() { return *hosts_[scheduler_.below(hosts_.size())]; }
   void later(Duration delay, Task task) { scheduler_.at(scheduler_.now() + delay, nullptr, std::move(task)); }
   void count(std::string_view what) { ++counts_[std::string(what)]; }
@@ -127,6 +135,7 @@ class World {
   std::vector<Fault> faults_;
   double mistake_rate_ = 0;
   std::uint64_t trailing_entries_ = 0;
+  bool has_little_memory_ = false;  ///< for entries, so that a small backlog stays on the disk
 
   bool is_recovering_ = false;  ///< clients and faults have ended
   std::uint64_t calls_ = 0;

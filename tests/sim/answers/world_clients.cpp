@@ -26,9 +26,10 @@ Call World::draw_call() {
   call.mistake = mistakes_[scheduler_.below(mistakes_.size())];
   // Each crashing call costs the cluster seconds, so at the high rate it would do nothing else.
   if (call.mistake >= Mistake::crashes_all && !scheduler_.chance(0.03 / mistake_rate_)) return {.id = call.id};
-  call.victims = call.mistake == Mistake::crashes_some || call.mistake == Mistake::hangs_some
-                     ? scheduler_.below(256)
-                     : scheduler_.below(builds);
+  call.victims =
+      call.mistake == Mistake::slow_some || call.mistake == Mistake::crashes_some || call.mistake == Mistake::hangs_some
+          ? scheduler_.below(256)
+          : scheduler_.below(builds);
   return call;
 }
 

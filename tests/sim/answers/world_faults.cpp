@@ -20,6 +20,18 @@ std::optional<Call> call_in(const raft::Entry& entry) {
   return call && call->name == command_name ? std::optional(Call::of(Args(call->args))) : std::nullopt;
 }
 
+/// The calls that a member's log has after this entry. Returns nullopt if it cannot be read.
+std::optional<std::vector<Call>> calls_after(log::Log& log, Index index) {
+  std::vector<Call> calls;
+  while (index < log.last_index()) {
+    const auto entries = log.read(index.next(), 1U << 20);
+    if (!entries) return std::nullopt;
+    for (const raft::Entry& entry : *entries) calls.push_back(call_in(entry).value_or(Call()));
+    index = entries->back().index;
+  }
+  return calls;
+}
+
 }  // namespace
 
 void World::cause_faults() {
@@ -76,6 +88,7 @@ bool World::strike(Fault fault, Host& host) {
       start(add_host());
       return true;
     case Fault::removal: change(services::Change::remove(any().id)); return true;
+    case Fault::suspension: change(services::Change::suspend(std::string(command_name))); return true;
   }
   start_later(host, span);
   return true;
@@ -85,16 +98,11 @@ bool World::strike(Fault fault, Host& host) {
 /// may change a vote. That is a known limit.
 bool World::may_lose_power(Host& host) {
   const datadir::DataDir& storage = host.machine->member().storage();
-  Index next = storage.store().disk().last_checkpoint().index.next();
-  while (next <= storage.log().last_index()) {
-    const auto entries = storage.log().read(next, 1U << 20);
-    if (!entries) return false;
-    for (const raft::Entry& entry : *entries) {
-      if (call_in(entry).value_or(Call()).mistake != Mistake::none) return false;
-    }
-    next = entries->back().index.next();
-  }
-  return true;
+  const auto calls = calls_after(storage.log(), storage.store().disk().last_checkpoint().index);
+  const auto is_sound = [](const Call& call) {
+    return call.mistake == Mistake::none || call.mistake == Mistake::slow_some;
+  };
+  return calls && std::ranges::all_of(*calls, is_sound);
 }
 
 /// Raft survives the loss of one disk at a time, among at least three voters.
@@ -128,6 +136,12 @@ void World::act_as_operator() {
   const Duration now = scheduler_.now();
   Host* const leading = leader();
   const Status status = leading == nullptr ? Status() : leading->machine->status();
+  if (!status.suspended_commands.empty() && (is_recovering_ || scheduler_.chance(0.4))) {
+    tell("the operator resumes the command");
+    count(status.suspended_commands.front().is_by_operator ? "resumed commands" : "commands that kept crashing");
+    leading->machine->member().change(services::Change::resume(std::string(command_name)), [](const Result<void>&) {},
+                                      {.timeout = 1s});
+  }
   const bool is_asked = status.unconfirmed && status.unconfirmed->message().find("flotilla skip") != std::string::npos;
   if (std::exchange(confirmed_, status.confirmed_index) != status.confirmed_index || !is_asked) stuck_since_ = now;
   // A member that was cut off or has just started could confirm further answers while the decision is on its way.
@@ -142,6 +156,7 @@ void World::skip(Host& leader) {
   member::Member& member = leader.machine->member();
   const raft::Core& core = member.core();
   const Index entry = member.status().confirmed_index.next();
+  if (core.find_unapplied(entry) == nullptr) return;
   const std::vector<Host*> all = members();
   const bool all_run = std::ranges::all_of(all, &Host::running);
   const auto is_sure = [entry](const Host* one) {
@@ -153,8 +168,8 @@ void World::skip(Host& leader) {
     const auto txn = member.storage().store().read();
     if (!all_run || !txn || txn->index().next() != entry) return;
     std::set<std::uint64_t> calls;
-    for (const raft::Entry& logged : core.unapplied(raft::EntryType::command))
-      calls.insert(call_in(logged).value_or(Call()).id);
+    const auto logged = calls_after(member.storage().log(), entry.previous());
+    for (const Call& call : logged.value()) calls.insert(call.id);
     checker_.take_back(entry, last_link(*txn).length, calls);
     for (const auto& host : hosts_) host->seen = std::min(host->seen, checker_.longest());
     count("answers that an operator has taken back");

@@ -234,12 +234,25 @@ void World::watch() {
     const Status status = member->status();
     if (rollout_) rollout_->look(*member, status);
     if (status.fault) watch_fault(*member, *status.fault);
+    if (status.unconfirmed) update_outdated(*status.unconfirmed);
     if (status.diverged && *status.diverged == Errc::damaged) broken("a false alarm: " + status.diverged->message());
     if (status.applied_index > status.commit_index && status.commit_index) {
       broken(fmt::format("{} applied {} but committed only {}", member->host(), status.applied_index.value,
                          status.commit_index.value));
     }
   }
+}
+
+/// Beside a lost disk, the majority may need the vote of the member with the old program. The operator does what the status says.
+void World::update_outdated(const Error& unconfirmed) {
+  if (outdated_ == nullptr || !unconfirmed.message().contains("with a program that has this version")) return;
+  SimMember& member = *std::exchange(outdated_, nullptr);
+  member.use_program(2);
+  later(Duration(), [this, &member] {
+    if (!member.running()) return;
+    member.kill();
+    up_later(member, 3s);
+  });
 }
 
 void World::run_until_healed(const char* what, const std::function<bool()>& done, Duration longer) {

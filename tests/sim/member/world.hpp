@@ -81,6 +81,7 @@ class World {
   void watch();
   void overhear(const raft::Message& message);
   const raft::Core* core_of(NodeId id) const;
+  void update_outdated(const Error& unconfirmed);
   void run_until_healed(const char* what, const std::function<bool()>& done, Duration longer = {});
   std::string describe() const;
   void check_end();
@@ -149,7 +150,7 @@ class World {
   ClusterId cluster_id_;
   const SimMember* unasked_ = nullptr;     ///< no client calls this member, so it applies entries late
   const SimMember* misapplied_ = nullptr;  ///< the only member that applies commands wrongly
-  const SimMember* outdated_ = nullptr;    ///< the only member with the old program, if any
+  SimMember* outdated_ = nullptr;          ///< the only member with the old program, if any
   std::vector<Family> sudden_;             ///< enabled families that strike at random times
   std::uint64_t trailing_ = 0;
   Duration checkpoint_interval_{};
