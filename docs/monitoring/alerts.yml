@@ -40,7 +40,7 @@ groups:
           summary: "{{ $labels.job }} would not survive the failure of another voter."
           description: "`flotilla status` says what is missing. Do not restart a member until then."
       - alert: FlotillaNeedsAttention
-        expr: max by (job, kind) (flotilla_note{kind=~"token_expires|timers_failed|faulty_command"})
+        expr: max by (job, kind) (flotilla_note{kind=~"token_expires|timers_failed|faulty_command|suspended_command"})
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} works, but has the note {{ $labels.kind }}."
