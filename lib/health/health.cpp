@@ -272,10 +272,11 @@ Problem suspension(const Status::SuspendedCommand& suspended) {
                         suspended.command),
             fmt::format("{} ends that.", resume)};
   }
-  return {fmt::format("The command {} keeps crashing the members, so it is suspended{}.", suspended.command,
-                      suspended.caller.empty() ? ". Its calls fail, and its timers wait"
-                                               : " for the caller " + suspended.caller),
-          fmt::format("Correct it. It is resumed once all voters run another build, or by {}.", resume)};
+  return {
+      fmt::format(
+          "The command {} has kept crashing a build that a voter runs, so it is suspended{}.", suspended.command,
+          suspended.caller.empty() ? ". Its calls fail, and its timers wait" : " for the caller " + suspended.caller),
+      fmt::format("Correct it. It is resumed once all voters run another build, or by {}.", resume)};
 }
 
 /// Each member counts only its own calls. The members have the right data again, but the next call may differ too.
@@ -303,10 +304,12 @@ void judge_differences(const std::vector<MemberHealth>& members, Problems& probl
       what += fmt::format(" {} failed after running on {}, because no majority agreed.",
                           count(all.failed, "call has", "calls have"), fmt::join(all.failed_on, ", "));
     }
-    problems.push_back({std::move(what),
-                        "If the command was edited, finish the upgrade, and register the next edit as a new version. "
-                        "Otherwise, make sure that it uses no clock or other input from outside its transaction. This "
-                        "warning ends when a voter starts with a new build."});
+    problems.push_back(
+        {std::move(what),
+         "If the command was edited, finish the upgrade, and register the next edit as a new version. "
+         "Otherwise, make sure that it uses no clock or other input from outside its transaction. "
+         "A member is also outvoted if the command crashes or hangs only there, which its log tells. This "
+         "warning ends when a voter starts with a new build."});
   }
 }
 

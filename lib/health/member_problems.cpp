@@ -178,9 +178,9 @@ Finding command_hangs(const Assessment&, const MemberHealth& member, const Statu
         status.confirmed_index > status.applied_index
             ? "The other members have gone on. If it never ends, kill this member and start it again, twice if "
               "necessary."
-            : fmt::format("If it never ends, run `flotilla skip {}`. See \"A command crashes every member\" in "
-                          "docs/troubleshooting.md.",
-                          status.slow_entry)};
+            : fmt::format("If it never ends, run `flotilla skip {}`. If further calls would hang too, first run "
+                          "`flotilla suspend {}`. See \"A command crashes every member\" in docs/troubleshooting.md.",
+                          status.slow_entry, status.slow_command)};
   }
   if (has_hanging_command(status)) {
     return Problem{fmt::format("Running commands have held up {} for {} s, and all later ones wait.",
@@ -321,6 +321,12 @@ Finding certificate_expires(const Assessment&, const MemberHealth& member, const
 }
 
 Finding timer_is_overdue(const Assessment& facts, const MemberHealth&, const Status& status) {
+  const auto suspended = std::ranges::find(status.suspended_commands, "", &Status::SuspendedCommand::caller);
+  if (facts.available && status.timers_overdue >= timer_delay_max && suspended != status.suspended_commands.end()) {
+    return Problem{fmt::format("A timer has been due for {} s, but has not run.", status.timers_overdue / seconds(1)),
+                   fmt::format("The timers of {} wait while that command is suspended. `flotilla timers` lists them.",
+                               suspended->command)};
+  }
   if (facts.available && status.timers_overdue >= timer_delay_max) {
     return Problem{
         fmt::format("A timer has been due for {} s, but has not run.",

@@ -121,6 +121,27 @@ class Hangs(FatalCase):
             self.wait_for_all([member])
         self.check_whole([member], 'fatal')
 
+    def test_a_skip_returns_although_the_next_call_hangs_too(self):
+        members = self.cluster()
+        self.call_beside(members[0], 'hang', 'first')
+        entry = self.entry_that_hangs(members[0])
+        last = members[0].status()['last_index']
+        self.call_beside(members[0], 'hang', 'second')
+        wait_until('both are logged', lambda: members[0].status()['commit_index'] > last)
+        with Supervisor(members):
+            self.assertIn('The cluster is past entry', self.program.run('skip', '-c', members[0].address, '--yes', entry))
+        for member in members:
+            member.kill()
+
+    def test_a_member_says_why_it_cannot_close(self):
+        member = self.member('alone')
+        self.call_beside(member, 'hang', 'fatal')
+        entry = wait_until('the status names the entry', lambda: member.status()['slow_entry'])
+        member.process.terminate()
+        wait_until('the log says so', lambda: 'cannot close until the command hang returns' in member.log.read_text())
+        self.assertIn(f'flotilla skip {entry}', member.log.read_text())
+        member.kill()
+
     def test_clients_leave_a_hung_member(self):
         repaired = Program(self.program.path, {'REPAIRED': '1'})
         hung, *healthy = members = self.cluster()
@@ -138,7 +159,7 @@ class Hangs(FatalCase):
         member = self.member('alone')
         self.assertIn('is not a command', self.refusal('suspend', '-c', member.address, 'hnag'))
         member.run('suspend', 'slow')
-        self.assertIn('it is suspended', self.refusal('call', '-c', member.address, 'slow', 'key'))
+        self.assertIn('it was suspended', self.refusal('call', '-c', member.address, 'slow', 'key'))
         wait_until('the status says so', lambda: member.status()['suspended_commands'])
         self.assertIn('`flotilla resume slow` ends that', self.wait_for_all([member]))
         member.run('resume', 'slow')

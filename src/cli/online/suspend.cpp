@@ -37,8 +37,8 @@ int run_suspension(const SuspendArguments& args) {
   auto client = connect(connection);
   if (!client) return refuse(client.error());
   if (const auto done = client::set_suspended(*client, args.command, suspends); !done) return refuse(done.error());
-  print(stdout, fmt::format("The command {} is {}.\n", printable(args.command),
-                            suspends ? "suspended" : "not suspended any more"));
+  print(stdout,
+        fmt::format("The command {} is {}.\n", printable(args.command), suspends ? "suspended" : "not suspended"));
   return Exit::done;
 }
 

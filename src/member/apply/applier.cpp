@@ -301,12 +301,17 @@ std::span<const raft::Entry> Applier::entries_after(Index index) const {
 
 std::span<const raft::Entry> Applier::next_batch(bool is_confirmed) const {
   const auto rest = entries_after(store_.machine().ran_index());
+  const auto fails = [this](const raft::Entry& entry) {
+    return store_.machine().safeguards().fails(state::id_of(entry));
+  };
   std::size_t count = 0;
   for (std::size_t bytes = 0;
        count < rest.size() && count / batches_ < options_.batch_entries_max && bytes < options_.batch_bytes_max;) {
     const raft::Entry& entry = rest[count++];
     bytes += entry.payload.size();
     if ((is_confirmed && entry.index == confirmed_) || (!sights_.empty() && sights_.contains(entry.index))) break;
+    // The next call may hang as well, and an operator waits to see this one fail.
+    if (count < rest.size() && fails(entry) && !fails(rest[count])) break;
   }
   return rest.first(count);
 }

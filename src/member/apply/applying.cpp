@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/log_sink.hpp"
+#include "commands/command_label.hpp"
 #include "state/earlier/sessions.hpp"
 
 namespace flotilla::member {
@@ -108,12 +110,18 @@ void Applying::stop(const Error& why) {
   // A sole voter compares with nobody, so an entry that it first applies after a restart has no digest that could reveal a changed command.
   if (why == Errc::shutting_down) applier_.finish();
   queue_.stop();
+  if (const auto slow = slow_command_.slow_one(); slow && why == Errc::shutting_down) {
+    log_line(context_.options.log_sink, LogLevel::warning,
+             "this member cannot close until the command {} returns. If it never does, kill the process, which loses "
+             "nothing, and start it again. If it hangs again, run `flotilla skip {}`",
+             slow->name, state::to_text({slow->index, slow->crc}));
+  }
 }
 
 void Applying::report(Status& status) const {
   status.command_running = slow_command_.running();
   const auto slow = slow_command_.slow_one();
-  status.slow_command = slow ? slow->name : "";
+  status.slow_command = slow ? parse_label(slow->name).name : "";
   status.slow_entry = slow ? state::to_text({slow->index, slow->crc}) : "";
   confirming_.report(status);
 }

@@ -22,6 +22,8 @@ class CatchUp {
   /// Whether the member has not applied what was confirmed a period ago.
   bool is_behind(Index applied) const { return applied < last_.confirmed; }
   void measure(const Position& now, bool may_take_records);
+  /// The member has a reason not to run the entries up to here, although it may not be behind yet.
+  void prefer_records(Index confirmed) { records_through_ = last_.confirmed = confirmed; }
   /// The member runs its entries itself for the rest of this period.
   void give_up_records() { records_through_ = {}; }
   void reset() { *this = CatchUp(period_); }

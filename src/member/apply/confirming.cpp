@@ -175,6 +175,10 @@ bool Confirming::take(const state::RedoSegment& segment) {
   const raft::Core& core = driver_.core();
   const Index first = voter_.agreed().next();
   const Index last = std::min(settled(), core.window_end());
+  const Index crashed = voter_.standing().crashed_build != 0 ? voter_.standing().held : Index();
+  // Each later call of that command would cost two more restarts.
+  if (crashed && may_catch_up() && has_program_of_voters())
+    catch_up_.prefer_records(std::min(voter_.newest_confirmed(), settled()));
   const Index unrun = takes_records_ahead() ? catch_up_.records_through() : Index();
   std::vector<agreement::Vote> votes;
   for (const state::RedoRecord& record : segment.from(first)) {
@@ -190,6 +194,11 @@ bool Confirming::take(const state::RedoSegment& segment) {
   const auto replaced = voter_.take_records(votes);
   if (!replaced || !*replaced) return replaced.has_value();
   if (*replaced <= voted) outvoted(*replaced);
+  const bool have_others_run =
+      crashed >= first && crashed - first < votes.size() && !segment.from(crashed).front().is_decided;
+  if (const raft::Entry* const command = unapplied_command(core, crashed);
+      have_others_run && command != nullptr && crashed != unwanted_)
+    differences_.outvoted(crashed, state::command_name(command->payload.view()));
   Applier::Rewind taken{.records = segment, .first_record = *replaced};
   taken.records.records.resize(first - segment.first + votes.size());
   rewind(*replaced, std::move(taken));

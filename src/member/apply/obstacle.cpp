@@ -113,8 +113,8 @@ std::string describe_decided(const state::Nodes& nodes, const raft::Configuratio
   if (nodes.decided == nullptr) return {};
   const state::Decision& newest = nodes.decided->newest;
   const bool is_news = now < newest.time + static_cast<std::uint64_t>(decision_shown_for.count()) &&
-                       (commands_differ || newest.kind != state::Decision::Kind::dispute) &&
-                       newest.kind != state::Decision::Kind::suspend && newest.kind != state::Decision::Kind::resume;
+                       (commands_differ || newest.kind != state::Decision::Kind::dispute) && !newest.suspends() &&
+                       newest.kind != state::Decision::Kind::resume;
   const std::string recent = is_news ? describe(newest) : std::string();
   const std::vector<std::uint64_t> builds = builds_of_voters(nodes, members);
   std::set<std::string> refused;

@@ -89,7 +89,8 @@ void Reads::tick(Duration now, bool leader_known, std::string_view why_no_leader
     end(late, unconfirmed
                   ? fail(Errc::timeout, "the read was not confirmed in time: " + unconfirmed->message(), *unconfirmed)
                   : fail(Errc::timeout,
-                         "this member did not apply the index in time; it may be far behind, or wait for a repair"));
+                         "this member did not apply the index in time; it may be far behind, be in a slow command, or "
+                         "wait for a repair"));
   }
   std::move(unanswered_.begin(), unanswered_.end(), std::back_inserter(gathering_));
   unanswered_.clear();

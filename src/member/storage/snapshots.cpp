@@ -65,7 +65,9 @@ void Snapshots::send(NodeId receiver) {
   const bool is_needed = core.configuration().is_voter(receiver);
   const Index joined =
       core.match_index(receiver) || is_needed ? Index() : std::min(core.configuration_index(), core.commit_index());
-  sender_->send(*member, core.term(), std::max(core.facts().first_index, joined));
+  // After this leader's own snapshot, its log begins with the next entry, whose confirmation may need the receiver's vote.
+  const Index continued = std::min(core.facts().first_index, core.applied_index());
+  sender_->send(*member, core.term(), std::max(continued, joined));
 }
 
 void Snapshots::sent(NodeId receiver, const raft::SnapshotMeta& meta) {

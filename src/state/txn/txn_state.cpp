@@ -203,6 +203,20 @@ CursorState::~CursorState() {
   if (next_cursor_ != nullptr) next_cursor_->previous_cursor_ = previous_cursor_;
 }
 
+void CursorState::count_run() noexcept {
+  if (command_ == 0 || ahead_.present == nullptr) return;
+  const auto bytes_of = [](auto pairs) {
+    std::uint64_t bytes = 0;
+#pragma GCC unroll 16
+    for (const auto& [key, value] : pairs) bytes += key.size() + value.size();
+    return bytes;
+  };
+  // Most runs are full, and their sum needs no loop.
+  constexpr std::size_t full = state::PairCursor::read_many_max;
+  const std::span reached(run_begin_, ahead_.present + 1);
+  txn_->reads().add(reached.size(), reached.size() == full ? bytes_of(reached.first<full>()) : bytes_of(reached));
+}
+
 void CursorState::close() noexcept {
   count_run();
   if (ahead_.present != nullptr) report(ahead_.present->first);

@@ -240,14 +240,7 @@ class CursorState {
     if (txn_ != nullptr && txn_->query() != nullptr) txn_->query()->reached(trail_, key);
   }
   /// Counts the pairs of a run that its loop has reached. To be called once, when the run ends.
-  void count_run() noexcept {
-    if (command_ == 0 || ahead_.present == nullptr) return;
-    std::uint64_t bytes = 0;
-#pragma GCC unroll 4
-    for (const KeyValue* pair = run_begin_; pair != ahead_.present + 1; ++pair)
-      bytes += pair->first.size() + pair->second.size();
-    txn_->reads().add(static_cast<std::uint64_t>(ahead_.present + 1 - run_begin_), bytes);
-  }
+  void count_run() noexcept;
   /// Closes LMDB's cursor, and goes back from the end of a run to the pair that its loop has reached.
   void close() noexcept;
   /// Moves LMDB's cursor and sets key_ and value_, which are valid until the next write.
@@ -279,12 +272,8 @@ class CursorState {
   /// Moves to the first pair that is not before the one on which the cursor stood. `same`: whether it is that pair.
   bool find_place(bool& same);
   /// Whether a write has closed LMDB's cursor.
-  bool displaced() const noexcept {
-    return cursor_ == nullptr;
-  }
-  bool duplicates() const noexcept {
-    return kind_ == TableKind::sorted_duplicates;
-  }
+  bool displaced() const noexcept { return cursor_ == nullptr; }
+  bool duplicates() const noexcept { return kind_ == TableKind::sorted_duplicates; }
 
   std::shared_ptr<ReadTxnState> kept_txn_;  // ends after LMDB's cursor
   TxnState* txn_;                           ///< nullptr after the end of the transaction

@@ -50,12 +50,13 @@ Error disputed_error(std::string_view command, Index index) {
 }
 
 Error suspended_error(std::string_view command) {
-  return {
-      Errc::command_failed,
-      fmt::format("the command {} had no effect, because it is suspended. Either it has kept crashing the members, or "
-                  "an operator has suspended it. `flotilla status` says for whom, and until when",
-                  command),
-      detail::Cause::skipped_entry};
+  return {Errc::command_failed,
+          fmt::format("the command {} had no effect, because it was suspended when this call ran. Either it had kept "
+                      "crashing the members, "
+                      "or an operator had suspended it. Once `flotilla status` no longer lists it, call it again, with "
+                      "a new request id if you use one",
+                      command),
+          detail::Cause::skipped_entry};
 }
 
 Error crashing_input_error(std::string_view command, Index index) {

@@ -104,7 +104,7 @@ struct Working : Supervised {
 
 bool is_suspended(const Result<Bytes>& result) {
   return !result && result.error() == Errc::command_failed &&
-         mentions(result.error().message(), "work had no effect, because it is suspended");
+         mentions(result.error().message(), "work had no effect, because it was suspended");
 }
 
 TEST_SUITE_BEGIN("member.stalls");
@@ -120,6 +120,20 @@ TEST_CASE("a hung leader steps aside, so that timers fire") {
   CHECK(hung.obstacle == "this member is behind the majority");
   CHECK_FALSE(hung.not_ready.empty());
   CHECK(members[1].status().obstacle.empty());
+}
+
+TEST_CASE("a member that has hung twice takes the writes of all calls that the others have run, and says so") {
+  Working members;
+  members.hangs[2] = true;
+  members.load(0, 20);
+  for (int kill = 0; kill < 2; ++kill) {
+    members.scheduler.run_for(500ms);
+    members[2].kill();
+  }
+  CHECK(members.until([&] { return members[2].running() && members.has_done(2, "19"); }));
+  CHECK(members.runs[2] == 2);
+  members.scheduler.run_for(1s);
+  CHECK(members[2].status().differing_commands.at(0).command == "work");
 }
 
 TEST_CASE("a command that is slow on all members is no reason to leave one") {

@@ -143,6 +143,7 @@ class World {
   Index confirmed_;                           ///< the newest entry that the operator has seen confirmed on a leader
   Duration stuck_since_{};                    ///< since when a leader's status has asked for the operator
   Duration disturbed_until_{};                ///< a partition or a pause lasts until then
+  Duration shrinking_until_{};                ///< a removal may take effect until then
   Duration calm_until_{};                     ///< no member starts or fails before, because the operator is deciding
   std::vector<std::unique_ptr<Host>> hosts_;  ///< last, because a member that ends completes its calls
 };

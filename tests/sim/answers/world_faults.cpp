@@ -87,7 +87,10 @@ bool World::strike(Fault fault, Host& host) {
       if (hosts_.size() >= hosts_max) return false;
       start(add_host());
       return true;
-    case Fault::removal: change(services::Change::remove(any().id)); return true;
+    case Fault::removal:
+      shrinking_until_ = scheduler_.now() + 6s;
+      change(services::Change::remove(any().id));
+      return true;
     case Fault::suspension: change(services::Change::suspend(std::string(command_name))); return true;
   }
   start_later(host, span);
@@ -105,7 +108,7 @@ bool World::may_lose_power(Host& host) {
   return calls && std::ranges::all_of(*calls, is_sound);
 }
 
-/// Raft survives the loss of one disk at a time, among at least three voters.
+/// Raft survives the loss of one disk at a time, among at least three voters. A removal may be about to leave fewer.
 bool World::may_lose_disk(const Host& host) {
   const Host* const leading = leader();
   if (leading == nullptr || !leading->machine->member().core().configuration().contains(host.id)) return false;
@@ -114,7 +117,8 @@ bool World::may_lose_disk(const Host& host) {
   const auto is_sound = [&](const Host* one) {
     return one->running() && one->machine->member().storage().store().applied_index() >= core.configuration_index();
   };
-  return std::ranges::count(core.configuration().members, true, &MemberInfo::voter) >= 3 &&
+  return std::ranges::count(core.configuration().members, true, &MemberInfo::voter) >=
+             (scheduler_.now() < shrinking_until_ ? 4 : 3) &&
          core.configuration().outgoing.empty() && all.size() == core.configuration().members.size() &&
          std::ranges::all_of(all, is_sound);
 }

@@ -65,6 +65,7 @@ void World::stall() {
     later(load_time * i / load_calls, [this, &caller] { send(caller, {.call = {.id = ++calls_}}); });
   run_until([&] { return scheduler_.now() > begun + load_time; }, 1min, {});
   if (has_healthy_majority && kind == Stall::slow && scheduler_.chance(0.7)) {
+    run_until([&] { return caller.machine->member().pending_calls() == 0; }, 1min, "the calls do not end");
     // The majority then needs the vote of a slow member.
     for (std::size_t i = stalled; i < stalled + voters.size() - majority; ++i) {
       tell("FAULT kill " + voters[i]->machine->host());
