@@ -182,7 +182,7 @@ void Assembly::tick() {
   requests_.tick(discovery_.search().why_no_leader(), applying_.confirming().obstacle());
   discovery_.tick();
   applying_.tick();
-  leading_.tick(reporting_.readiness());
+  leading_.tick(reporting_.readiness().has_caught_up(), reporting_.readiness().obstacle());
   agreed_time_.set(leading_.timekeeper().agreed_time(context_.data_dir.store().machine().applied_time()));
   faults_.tick();  // before storage, so that wrong data gets no checkpoint
   if (driver_.has_stopped()) return;

@@ -16,7 +16,8 @@ MIB = 1 << 20
 def memory_cgroup(limit):
     """Yields the directory of a new cgroup below the one of this process."""
     own = {line.split(':')[1]: line.split(':')[2] for line in Path('/proc/self/cgroup').read_text().split()}
-    parent, name = (f'memory{own["memory"]}', 'memory.limit_in_bytes') if 'memory' in own else (f'.{own[""]}', 'memory.max')
+    parent = f'memory{own["memory"]}' if 'memory' in own else f'.{own[""]}'
+    name = 'memory.limit_in_bytes' if 'memory' in own else 'memory.max'
     group = Path('/sys/fs/cgroup', parent, f'backlog{os.getpid()}')
     try:
         group.mkdir()

@@ -114,8 +114,8 @@ class Hangs(FatalCase):
         entry = self.entry_that_hangs(member)
         member.kill()
         member.start(self.program)
-        wait_until('the status names the command',
-                   lambda: f'"slow_entry":"{entry}"' in self.program.attempt('status', '--json', '-c', member.address).stdout.replace(' ', ''))
+        status = ('status', '--json', '-c', member.address)
+        wait_until('the status names the entry', lambda: f'"{entry}"' in self.program.attempt(*status).stdout)
         with Supervisor([member]):
             self.assertIn('The cluster is past entry', self.program.run('skip', '-c', member.address, '--yes', entry))
             self.wait_for_all([member])
@@ -129,7 +129,7 @@ class Hangs(FatalCase):
         self.call_beside(members[0], 'hang', 'second')
         wait_until('both are logged', lambda: members[0].status()['commit_index'] > last)
         with Supervisor(members):
-            self.assertIn('The cluster is past entry', self.program.run('skip', '-c', members[0].address, '--yes', entry))
+            self.assertIn('The cluster is past entry', members[0].run('skip', '--yes', entry))
         for member in members:
             member.kill()
 

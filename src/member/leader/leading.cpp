@@ -34,16 +34,15 @@ Leading::Leading(const Context& context, Driver& driver, Applying& applying, con
       fitness_(context, driver.core()),
       placement_(context, driver.core(), leadership_, space) {}
 
-void Leading::tick(const Readiness& readiness) {
+void Leading::tick(bool has_caught_up, const std::string& obstacle) {
   if (timekeeper_.tick() && context_.peers.consensus) context_.peers.consensus->tell_clock();
   leadership_.tick();
   arbiter_.tick();
   leadership_.advance_migration();
   timers_.advance();
   fitness_.tick();
-  const std::string& why_unfit = readiness.obstacle().empty() ? fitness_.why_unfit() : readiness.obstacle();
-  const bool is_fit =
-      readiness.has_caught_up() && why_unfit.empty() && !space_.refusal() && !placement_.needs_larger_map();
+  const std::string& why_unfit = obstacle.empty() ? fitness_.why_unfit() : obstacle;
+  const bool is_fit = has_caught_up && why_unfit.empty() && !space_.refusal() && !placement_.needs_larger_map();
   if (context_.peers.consensus)
     context_.peers.consensus->tell(services::Candidacy{context_.options.priority, is_fit, context_.options.map_size});
   placement_.tick(why_unfit);

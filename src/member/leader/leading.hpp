@@ -1,6 +1,8 @@
 // Owns the parts of the folder `leader`, which do what only a leader does, and keep the time of the log.
 #pragma once
 
+#include <string>
+
 #include "flotilla/status.hpp"
 #include "member/apply/applying.hpp"
 #include "member/leader/fitness.hpp"
@@ -9,7 +11,6 @@
 #include "member/leader/placement.hpp"
 #include "member/leader/timekeeper.hpp"
 #include "member/leader/timers.hpp"
-#include "member/report/readiness.hpp"
 
 namespace flotilla::member {
 
@@ -24,7 +25,8 @@ class Leading {
   Timers& timers() { return timers_; }
   JoinRequests& join_requests() { return join_requests_; }
 
-  void tick(const Readiness& readiness);
+  /// `obstacle`: see Status::obstacle.
+  void tick(bool has_caught_up, const std::string& obstacle);
   void stop();
   /// Whether no timer is due within `span`. Requires: this member leads.
   bool is_idle(Duration span) const { return !timers_.due_within(span); }

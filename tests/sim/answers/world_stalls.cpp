@@ -51,7 +51,9 @@ void World::stall() {
   const raft::Configuration configuration = leader()->machine->member().core().configuration();
   std::erase_if(voters, [&](const Host* one) { return !configuration.is_voter(one->id); });
   for (std::size_t i = 1; i < voters.size(); ++i) std::swap(voters[i], voters[scheduler_.below(i + 1)]);
-  const std::size_t majority = voters.size() / 2 + 1;
+  // The configuration may also have a voter whose disk is lost.
+  const auto majority =
+      static_cast<std::size_t>(std::ranges::count(configuration.members, true, &MemberInfo::voter)) / 2 + 1;
   const std::size_t stalled = std::min(voters.size(), std::array<std::size_t, 4>{1, 1, 2, 7}.at(scheduler_.below(4)));
   const Stall kind = scheduler_.chance(0.5) ? Stall::slow : Stall::hung;
   for (std::size_t i = 0; i < stalled; ++i) {
