@@ -50,6 +50,8 @@ constexpr milliseconds tick_interval{50};
 constexpr milliseconds idle_interval{3000};
 /// The member ends a call at its deadline. Its answer, which says more than ours, gets this time to arrive.
 constexpr milliseconds answer_time{100};
+/// A call is deferred only if this time is left, so that its caller learns of the refusal if it stays.
+constexpr milliseconds deferral_time{500};
 /// A repeated command is recognised for this long after its deadline.
 constexpr milliseconds request_memory_beyond{60'000};
 constexpr milliseconds longest = std::chrono::hours(24 * 365);
@@ -197,9 +199,10 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     /// second run, all copies expire at the log time `until`, which is `lifetime` microseconds after the first send.
     std::uint64_t lifetime = 0;
     std::uint64_t until = 0;
-    std::optional<Clock::time_point> expired = {};  ///< see renew()
-    unsigned sent = 0;                              ///< how often
-    std::uint64_t connection = 0;                   ///< on which it was sent last
+    std::optional<Clock::time_point> deferred = {};  ///< see renew() and defer()
+    unsigned damaged = 0;                            ///< how often it has met a damaged pair
+    unsigned sent = 0;                               ///< how often
+    std::uint64_t connection = 0;                    ///< on which it was sent last
   };
 
   /// Sends a call if a member answers. Otherwise, send_all() does it later.
@@ -253,6 +256,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     if (head.code == Errc{}) return finish(id, Bytes(in.rest()), true);
     Error error = head.with(in.rest());
     if (error == Errc::timeout && renew(id)) return;
+    if (error == Errc::overloaded && defer(id)) return;
     if (can_repeat(id, error)) return link_->leave(client::reason_to_leave(error));  // send_all() repeats it
     if (error == Errc::shutting_down) error = Error(Errc::no_leader, "the member is closing");
     finish(id, fail(std::move(error)), true);
@@ -268,7 +272,21 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     if (call.until == 0 || call.sent != 1 || Clock::now() + answer_time >= call.deadline) return false;
     call.sent = 0;
     call.connection = 0;
-    call.expired = Clock::now();
+    call.deferred = Clock::now();
+    return true;
+  }
+
+  /// If a member has no room for a later copy of a command, only another copy can tell what became of the first. tick() sends
+  /// it after the next greeting.
+  bool defer(std::uint64_t id) {
+    const std::lock_guard lock(mutex_);
+    const auto found = calls_.find(id);
+    if (found == calls_.end()) return false;
+    Call& call = found->second;
+    if (call.kind != Ask::command || call.sent < 2 || Clock::now() + deferral_time >= call.deadline) return false;
+    --call.sent;
+    call.connection = 0;
+    call.deferred = Clock::now();
     return true;
   }
 
@@ -364,7 +382,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
       if (!ticking_) return false;
       for (const auto& [id, call] : calls_) {
         if (now > call.deadline + (call.sent > 0 ? answer_time : milliseconds(0))) late.push_back(id);
-        if (call.sent == 0 && call.expired && *call.expired < greeted) renewed.push_back(id);
+        if (call.connection == 0 && call.deferred && *call.deferred < greeted) renewed.push_back(id);
       }
     }
     for (const std::uint64_t id : late) {

@@ -216,11 +216,21 @@ TEST_CASE("a client with only_these goes to no other member") {
 }
 
 TEST_CASE("the outcome of a refused command is unknown if an earlier attempt had no answer") {
-  FakeMember fake({Reaction::disconnect, Reaction::refuse});
+  std::vector<Reaction> script(100, Reaction::refuse);
+  script.front() = Reaction::disconnect;
+  FakeMember fake(script);
   Client client = Client::open({.addresses = {fake.address()}}).value();
-  const auto result = client.command("put", {"a", "b"}).get();
+  const auto result = client.command("put", {"a", "b"}, {.timeout = 2s}).get();
   REQUIRE_FALSE(result);
   CHECK(result.error() == Errc::outcome_unknown);
+}
+
+TEST_CASE("an overloaded member ends a command at once, unless an earlier copy may take effect") {
+  FakeMember fake({Reaction::refuse, Reaction::disconnect, Reaction::refuse, Reaction::refuse});
+  Client client = Client::open({.addresses = {fake.address()}, .timeout = 60s}).value();
+  CHECK(client.command("put", {"a", "b"}).get().error() == Errc::overloaded);
+  CHECK(client.command("put", {"a", "b"}).get());
+  CHECK(fake.commands() == 5);
 }
 
 TEST_CASE("a compaction ends with its connection, and is not sent to another member") {

@@ -58,6 +58,16 @@ void Readiness::tick() {
   driver_.schedule();
 }
 
+/// Under a load that is too much for all members, each is a little behind the newest confirmation at almost any moment. If
+/// clients left it for that, they would repeat their calls at every member, and multiply the load.
+bool Readiness::is_behind_majority(Index confirmed) {
+  const Duration now = context_.platform.loop.now();
+  if (confirmations_.empty() || confirmed > confirmations_.back().index) confirmations_.push_back({confirmed, now});
+  for (; !confirmations_.empty() && now - confirmations_.front().learned > lag_max_; confirmations_.pop_front())
+    overdue_ = std::max(overdue_, confirmations_.front().index);
+  return overdue_ > context_.data_dir.store().applied_index();
+}
+
 void Readiness::judge(Status& status) {
   status.not_ready.clear();
   status.obstacle.clear();
@@ -69,7 +79,7 @@ void Readiness::judge(Status& status) {
   };
   const auto text_of = [](const std::optional<Error>& error) { return error ? error->message() : std::string(); };
   const state::Store& store = context_.data_dir.store();
-  const bool are_others_ahead = status.confirmed_index > store.applied_index();
+  const bool are_others_ahead = is_behind_majority(status.confirmed_index);
   const std::string slow_command =
       status.slow_command.empty() ? ""
                                   : fmt::format("the command {} has not returned on this member", status.slow_command);

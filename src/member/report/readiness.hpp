@@ -38,7 +38,12 @@ class Readiness {
     Duration asked{};
     std::optional<Index> commit_index;  ///< nullopt until the leader has answered
   };
+  struct Confirmation {
+    Index index;
+    Duration learned{};
+  };
   bool is_alone() const;
+  bool is_behind_majority(Index confirmed);
 
   const Context& context_;
   Driver& driver_;
@@ -50,6 +55,8 @@ class Readiness {
   Duration next_probe_{};
   /// This member has applied all entries that were committed at this time. It is nullopt while the member is behind.
   std::optional<Duration> current_as_of_;
+  std::deque<Confirmation> confirmations_;  ///< those of the last lag_max_, the oldest first
+  Index overdue_;                           ///< a majority has confirmed this entry more than lag_max_ ago
   bool is_registered_ = false;
   std::string obstacle_;
 };

@@ -147,6 +147,22 @@ TEST_CASE("a command that is slow on all members is no reason to leave one") {
   CHECK(members[0].status().term == term);
 }
 
+TEST_CASE("a backlog on all members is no reason to leave one") {
+  Working members;
+  members.delays = {52ms, 50ms, 50ms};
+  const Term term = members[0].status().term;
+  Working::Answer last;
+  for (int i = 0; i < 200; ++i) last = members.begin(1, "work", std::to_string(i));
+  int obstacles = 0;
+  while (!last->has_value()) {
+    members.scheduler.run_for(10ms);
+    for (const auto& member : members.all) obstacles += member->status().obstacle.empty() ? 0 : 1;
+  }
+  CHECK(**last);
+  CHECK(obstacles == 0);
+  CHECK(members[0].status().term == term);
+}
+
 TEST_CASE("a slow voter catches up before a failure makes the cluster wait for it") {
   Working members;
   bool needs_snapshot = false;
