@@ -35,7 +35,7 @@ allowed() {
     src/repair) echo 'flotilla base encoding files raft log commands engine state schema journal convert services datadir repair' ;;
     src/member) echo 'flotilla base files raft agreement log commands engine state schema journal net services datadir member' ;;
     src/db) echo 'flotilla base encoding files raft log commands engine state schema journal net services client datadir repair member db' ;;
-    src/cli) echo 'flotilla base encoding files raft log commands engine state schema journal net client datadir repair db cli' ;;
+    src/cli) echo 'flotilla base encoding files raft log commands engine state schema journal convert net client datadir repair db cli' ;;
     src/testing) echo 'flotilla base files raft agreement log commands engine state schema net services datadir member db testing' ;;
   esac
 }

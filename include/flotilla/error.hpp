@@ -86,10 +86,9 @@ enum class Errc {
   io_error = 31,
   /// The disk is full, or the system is short of memory or file descriptors. Nothing that was acknowledged is lost.
   disk_full = 32,
-  /// Files of this member fail their checksums or contradict each other. The member does not start. If a majority of the voters
-  /// works, move its directory away and start it with an empty one. Restore a one-member database from a backup, or save what is left
-  /// with `flotilla recover --salvage`. If only a table's checksum is wrong and there are other voters, the member starts
-  /// and repairs itself.
+  /// Data of this member fails its checksums, or its files contradict each other. After a read, read on another member, while this one
+  /// repairs itself. If the member does not start and a majority of the voters works, move its directory away and start it with an
+  /// empty one. Restore a one-member database from a backup, or save what is left with `flotilla recover --salvage`.
   damaged = 33,
   /// Another program uses the address Options::listen.
   address_in_use = 34,

@@ -29,6 +29,8 @@
 // A read with a key that is too long finds nothing. If the name of a table is not allowed, a ReadTxn finds an empty
 // table, and a command that uses the name fails.
 //
+// Every read verifies the pairs that it finds. If one has changed on the disk, it throws ReadError.
+//
 // Views (std::string_view) that a ReadTxn returns are valid as long as it lives. Views that a WriteTxn returns are
 // valid until the command returns, even if the command changes or removes the value. Any write accepts them as key or
 // value:
@@ -52,6 +54,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -74,6 +77,17 @@ inline constexpr std::size_t command_write_bytes_max = std::size_t{1} << 30;
 /// The time that commands see. The leader sets it for each command, so it is the same on all members, and it never
 /// decreases within one cluster.
 using LogTime = std::chrono::time_point<std::chrono::system_clock, std::chrono::microseconds>;
+
+/// What a read throws if it cannot know its result, usually because a pair is `damaged`. All later reads of the transaction throw
+/// it too. The member has noticed the damage, so read on another one. A command or a query need not catch it.
+class ReadError : public std::runtime_error {
+ public:
+  explicit ReadError(Error error);
+  const Error& error() const noexcept { return error_; }
+
+ private:
+  Error error_;
+};
 
 enum class TableKind : std::uint8_t {
   plain,              ///< one value per key
@@ -438,8 +452,7 @@ class ReadTxn {
   Index index() const;
   /// Returns a hash of what all commands up to index() did. Members have the same one unless their data has diverged.
   std::uint64_t digest() const;
-  /// Returns the first error (io_error, damaged) that a read in this transaction encountered, if any. All reads after
-  /// that error find nothing.
+  /// Returns the error of the ReadError that a read in this transaction has thrown, if any.
   const std::optional<Error>& error() const;
   /// In a query, returns what WriteTxn::caller() would. Otherwise the name is empty.
   std::string_view caller() const;

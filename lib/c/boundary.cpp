@@ -3,6 +3,8 @@
 #include <cstring>
 #include <new>
 
+#include "flotilla/txn.hpp"
+
 namespace flotilla::c {
 namespace {
 
@@ -37,6 +39,8 @@ int report_exception() noexcept {
   } catch (const std::bad_alloc&) {
     ++shortages;
     return flotilla_fail(FLOTILLA_NO_MEMORY, "this process is out of memory");
+  } catch (const ReadError& thrown) {
+    return report(thrown.error());
   } catch (const std::invalid_argument& thrown) {
     return flotilla_fail(FLOTILLA_INVALID_ARGUMENT, thrown.what());
   } catch (const std::exception& thrown) {

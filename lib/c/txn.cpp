@@ -21,14 +21,8 @@ WriteTable& of_command(flotilla_table* table) {
   return *table->writable;
 }
 
-/// A read transaction that has met damage finds nothing. That must not look like a key that does not exist.
-int check_reads(const flotilla_txn& txn) {
-  return txn.read != nullptr && txn.read->error() ? report(*txn.read->error()) : FLOTILLA_OK;
-}
-
-int not_found(const flotilla_txn& txn, const char* message) {
-  const int code = check_reads(txn);
-  return code != FLOTILLA_OK ? code : flotilla_fail(FLOTILLA_NOT_FOUND, message);
+int not_found(const char* message) {
+  return flotilla_fail(FLOTILLA_NOT_FOUND, message);
 }
 
 flotilla_table open_table(flotilla_txn* txn, const char* name, int kind) {
@@ -81,7 +75,7 @@ int flotilla_table_get(flotilla_table* table, flotilla_bytes key, flotilla_bytes
   return guarded([&]() -> int {
     require(table, value);
     const auto found = table->readable.get(view_of(key));
-    if (!found) return not_found(*table->txn, "the key does not exist");
+    if (!found) return not_found("the key does not exist");
     *value = bytes_of(*found);
     return FLOTILLA_OK;
   });
@@ -90,10 +84,7 @@ int flotilla_table_get(flotilla_table* table, flotilla_bytes key, flotilla_bytes
 int flotilla_table_size(flotilla_table* table, uint64_t* pairs) {
   return guarded([&] {
     require(table, pairs);
-    const std::uint64_t size = table->readable.size();
-    const int code = check_reads(*table->txn);
-    if (code == FLOTILLA_OK) *pairs = size;
-    return code;
+    *pairs = table->readable.size();
   });
 }
 
@@ -107,7 +98,7 @@ int flotilla_table_cursor(flotilla_table* table, flotilla_cursor** cursor) {
 int flotilla_cursor_move(flotilla_cursor* cursor, int move, flotilla_bytes* key, flotilla_bytes* value) {
   return guarded([&]() -> int {
     require(cursor, key, value);
-    if (!move_cursor(cursor->cursor, move, *key)) return not_found(*cursor->txn, "the table has no such pair");
+    if (!move_cursor(cursor->cursor, move, *key)) return not_found("the table has no such pair");
     const KeyValue pair{cursor->cursor.key(), cursor->cursor.value()};
     *key = bytes_of(pair.first);
     *value = bytes_of(pair.second);
@@ -129,7 +120,7 @@ int flotilla_table_remove(flotilla_table* table, flotilla_bytes key, const floti
   return guarded([&] {
     WriteTable& rows = of_command(table);
     const bool existed = value == nullptr ? rows.remove(view_of(key)) : rows.remove(view_of(key), view_of(*value));
-    return existed ? FLOTILLA_OK : not_found(*table->txn, "the table has no such pair");
+    return existed ? FLOTILLA_OK : not_found("the table has no such pair");
   });
 }
 
@@ -176,7 +167,6 @@ int flotilla_txn_schedule(flotilla_txn* txn, int64_t time_us, const char* comman
 }
 
 int flotilla_txn_cancel(flotilla_txn* txn, flotilla_bytes timer) {
-  return guarded([&] {
-    return of_command(txn).cancel(view_of(timer)) ? FLOTILLA_OK : not_found(*txn, "the timer does not exist");
-  });
+  return guarded(
+      [&] { return of_command(txn).cancel(view_of(timer)) ? FLOTILLA_OK : not_found("the timer does not exist"); });
 }

@@ -1,12 +1,9 @@
 #include "base/crc32c.hpp"
 
-#include <cstring>
-
 #include <boost/crc.hpp>
 
 #if defined(__x86_64__)
 #include <cpuid.h>
-#include <nmmintrin.h>
 #elif defined(__AARCH64EL__)
 #include <sys/auxv.h>
 #endif
@@ -14,41 +11,17 @@
 namespace flotilla {
 namespace {
 
+bool find_instructions() noexcept {
 #if defined(__x86_64__)
-/// __builtin_cpu_supports() would need a part of libgcc that some toolchains for musl lack.
-bool has_sse42() {
+  // __builtin_cpu_supports() would need a part of libgcc that some toolchains for musl lack.
   unsigned eax = 0, ebx = 0, ecx = 0, edx = 0;
   return __get_cpuid(1, &eax, &ebx, &ecx, &edx) != 0 && (ecx & bit_SSE4_2) != 0;
-}
-
-__attribute__((target("sse4.2"))) std::uint32_t crc32c_sse42(std::string_view bytes, std::uint32_t before) noexcept {
-  std::uint64_t crc = ~before;
-  const char* at = bytes.data();
-  std::size_t left = bytes.size();
-  for (; left >= 8; left -= 8, at += 8) {
-    std::uint64_t word;
-    std::memcpy(&word, at, sizeof word);
-    crc = _mm_crc32_u64(crc, word);
-  }
-  auto narrow = static_cast<std::uint32_t>(crc);
-  for (; left > 0; --left, ++at) narrow = _mm_crc32_u8(narrow, static_cast<unsigned char>(*at));
-  return ~narrow;
-}
 #elif defined(__AARCH64EL__)
-// In assembly, because GCC and Clang differ in how a single function may use the intrinsics of an extension.
-std::uint32_t crc32c_armv8(std::string_view bytes, std::uint32_t before) noexcept {
-  std::uint32_t crc = ~before;
-  const char* at = bytes.data();
-  std::size_t left = bytes.size();
-  for (; left >= 8; left -= 8, at += 8) {
-    std::uint64_t word;
-    std::memcpy(&word, at, sizeof word);
-    asm volatile(".arch_extension crc\n\tcrc32cx %w0, %w0, %x1" : "+r"(crc) : "r"(word));
-  }
-  for (; left > 0; --left, ++at) asm volatile(".arch_extension crc\n\tcrc32cb %w0, %w0, %w1" : "+r"(crc) : "r"(*at));
-  return ~crc;
-}
+  return (::getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
+#else
+  return false;
 #endif
+}
 
 std::uint32_t reflect(std::uint32_t value) noexcept {
   std::uint32_t out = 0;
@@ -58,6 +31,8 @@ std::uint32_t reflect(std::uint32_t value) noexcept {
 
 }  // namespace
 
+const bool crc::has_instructions = find_instructions();
+
 std::uint32_t crc32c_portable(std::string_view bytes, std::uint32_t before) noexcept {
   // Boost.CRC expects the state in reversed bit order, and before the final complement.
   boost::crc_optimal<32, 0x1EDC6F41, 0xFFFFFFFF, 0xFFFFFFFF, true, true> crc(reflect(~before));
@@ -66,14 +41,10 @@ std::uint32_t crc32c_portable(std::string_view bytes, std::uint32_t before) noex
 }
 
 std::uint32_t crc32c(std::string_view bytes, std::uint32_t before) noexcept {
-#if defined(__x86_64__)
-  static const bool hardware = has_sse42();
-  if (hardware) return crc32c_sse42(bytes, before);
-#elif defined(__AARCH64EL__)
-  static const bool hardware = (::getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
-  if (hardware) return crc32c_armv8(bytes, before);
-#endif
-  return crc32c_portable(bytes, before);
+  if (!crc::has_instructions) return crc32c_portable(bytes, before);
+  std::uint64_t state = ~before;
+  crc::add(state, bytes);
+  return ~static_cast<std::uint32_t>(state);
 }
 
 }  // namespace flotilla

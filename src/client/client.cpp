@@ -291,12 +291,15 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   }
 
   bool can_repeat(std::uint64_t id, const Error& error) {
+    const std::size_t members = client::has_met_damage(error) ? link_->known().addresses.size() : 0;
     const std::lock_guard lock(mutex_);
     const auto found = calls_.find(id);
     if (found == calls_.end() || !works_anywhere(found->second.kind) || Clock::now() >= found->second.deadline)
       return false;
     const bool has_others = (!options_.only_these && options_.through.empty()) || options_.addresses.size() > 1;
-    if (!is_closing(error) && !(is_of_member(error) && has_others)) return false;
+    // A member without peers keeps its damage, so each address gets only one try.
+    const bool may_be_intact = client::has_met_damage(error) && ++found->second.damaged < members;
+    if (!is_closing(error) && !may_be_intact && !(is_of_member(error) && has_others)) return false;
     if (found->second.kind == Ask::change && error != Errc::outcome_unknown) --found->second.sent;  // it did nothing
     return true;
   }

@@ -85,11 +85,12 @@ class RemoteQuery final : public Errand,
     const auto answer = client::decode_answer(client::decode_result(in));
     if (answer) wanted_.options.at_least = answer->index;
     if (!answer && model::is_denied(answer.error())) return deny(answer.error());
-    // Both kinds of errors make the client try another member. The handler only hears of a query that is missing.
+    // Both kinds of errors make the client try another member. The handler only hears of those that may last.
     const bool is_transient = !answer && (client::is_closing(answer.error()) || client::is_of_member(answer.error()) ||
                                           answer.error() == Errc::no_leader);
-    const bool is_missing = !answer && answer.error() == Errc::unknown_command;
-    is_served_ = !is_transient && !is_missing;
+    const bool may_last =
+        !answer && (answer.error() == Errc::unknown_command || client::has_met_damage(answer.error()));
+    is_served_ = !is_transient && !may_last;
     if (!is_served_) leave_at_ = Clock::now() + leave_after;
     if (!is_transient) slot_.deliver(answer, log_sink_);
   }

@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "client/protocol.hpp"
+#include "flotilla/detail/cause.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "services/change.hpp"
@@ -35,6 +36,11 @@ inline Error reason_to_leave(const Error& error) {
 /// Whether another member can probably do what this one cannot.
 inline bool is_of_member(const Error& error) {
   return error == Errc::stopped || error == Errc::diverged || error == Errc::proposal_dropped;
+}
+
+/// Whether a read has failed because the member's own copy of a pair is damaged.
+inline bool has_met_damage(const Error& error) {
+  return detail::cause_of(error).has(detail::Cause::wrong_checksum);
 }
 
 inline bool works_anywhere(Ask kind) {

@@ -11,7 +11,7 @@
 #include "base/codec.hpp"
 #include "base/crc32c.hpp"
 #include "base/log_sink.hpp"
-#include "convert/old_database.hpp"
+#include "convert/earlier_content.hpp"
 #include "convert/old_log.hpp"
 #include "convert/staged_files.hpp"
 #include "flotilla/detail/cause.hpp"
@@ -44,20 +44,17 @@ bool is_segment(const std::string& name) {
   return log::segment_id(name).has_value();
 }
 
-/// Removes the staged files in the directories of the log and of the database.
 Result<void> discard_staged(files::FileSystem& files, const std::filesystem::path& data_dir) {
   StagedFiles staged(files);
-  for (const std::filesystem::path& directory : {data_dir / "log", data_dir / "state"}) {
-    const auto names = staged.list(directory);
-    if (!names) return fail(names.error());
-    for (const std::string& name : *names) {
-      if (auto removed = staged.remove(directory / name); !removed) return removed;
-    }
+  const auto names = staged.list(data_dir / "log");
+  if (!names) return fail(names.error());
+  for (const std::string& name : *names) {
+    if (auto removed = staged.remove(data_dir / "log" / name); !removed) return removed;
   }
   return {};
 }
 
-/// Step 1 of FORMAT.md. Wherever this fails or crashes, version 0.1.0 can still open the directory with all its data.
+/// The part of step 1 in FORMAT.md that concerns the log. Wherever this fails or crashes, version 0.1.0 can still open the directory with all its data.
 Result<void> stage(files::FileSystem& files, const Options& options, const Commands& commands) {
   const std::string log_directory = options.data_dir / "log";
   const auto chain = walk_old_log(files, log_directory);
@@ -86,7 +83,16 @@ Result<void> stage(files::FileSystem& files, const Options& options, const Comma
     log_line(options.log_sink, LogLevel::info,
              "the log ends with an incomplete write after entry {}, which is left out", chain->map.last_index().value);
   }
-  return *checkpoint ? stage_database(files, database, **checkpoint) : Result<void>();
+  if (!*checkpoint) return {};
+  return state::open_pages(database, **checkpoint, files).and_then([&](const auto& pages) -> Result<void> {
+    const auto format = earlier_format(*pages, (*checkpoint)->meta);
+    if (!format) return fail(format.error());
+    if (*format == first_format) return {};
+    // If the database is damaged, this says where.
+    return read_any_content(*pages, (*checkpoint)->meta).and_then([](const state::Content&) -> Result<void> {
+      return fail(Errc::damaged, "the file `node` is of version 0.1.0, but the database is not");
+    });
+  });
 }
 
 /// Gives a staged file its final name, unless it has that already.
@@ -105,7 +111,7 @@ Result<void> remove_old_segments(files::FileSystem& files, const std::string& di
   return files.sync_directory(directory);
 }
 
-/// Steps 3 to 5. Each may be repeated. Each also syncs what the step before it did, which may have been in a process
+/// Steps 3 and 4. Each may be repeated. Each also syncs what the step before it did, which may have been in a process
 /// that was killed.
 Result<void> finish(files::FileSystem& files, const std::filesystem::path& data_dir) {
   if (auto synced = files.sync_directory(data_dir); !synced) return synced;
@@ -126,9 +132,7 @@ Result<void> finish(files::FileSystem& files, const std::filesystem::path& data_
   for (const std::string& name : *names) {
     if (auto published = publish(files, directory / name); !published) return published;
   }
-  if (auto synced = files.sync_directory(directory); !synced) return synced;
-  if (auto published = publish(files, state::checkpoint_path(data_dir / "state")); !published) return published;
-  return files.sync_directory(data_dir / "state");
+  return files.sync_directory(directory);
 }
 
 tl::unexpected<Error> not_converted(const std::filesystem::path& data_dir, const Error& why, std::string_view state) {
@@ -158,13 +162,15 @@ Result<std::optional<OldIdentity>> read_old_identity(files::FileSystem& files, c
 }
 
 Result<void> convert(files::FileSystem& files, const Options& options, const Commands& commands,
-                     const OldIdentity& identity) {
+                     const OldIdentity& identity, const DatabaseOptions& database) {
   const std::filesystem::path& data_dir = options.data_dir;
   log_line(options.log_sink, LogLevel::warning, "converting {} from version 0.1.0, which cannot open it afterwards",
            data_dir.string());
   Result<void> done;
+  Result<std::optional<Conversion>> staged;
   if (!identity.is_decided) {
-    if (auto staged = stage(files, options, commands); !staged) {
+    staged = stage(files, options, commands).and_then([&] { return Conversion::prepare(files, database); });
+    if (!staged) {
       static_cast<void>(discard_staged(files, data_dir));  // the failure may be due to a full disk
       return not_converted(data_dir, staged.error(), "For version 0.1.0, the directory is as it was");
     }
@@ -173,6 +179,7 @@ Result<void> convert(files::FileSystem& files, const Options& options, const Com
     done = files::write_file_durably(files, data_dir / "node", encode(decided));  // step 2
   }
   if (done) done = finish(files, data_dir);
+  if (done) done = *staged ? (*staged)->publish() : convert_database(files, database).map([](const auto&) {});
   if (done) return {};
   return not_converted(data_dir, done.error(), "Nothing is lost: remove the cause, and start this program again");
 }

@@ -1,4 +1,4 @@
-// Converts a data directory of version 0.1.0 to today's formats. FORMAT.md has the old formats, the steps, and what a
+// Converts the log and the identity of version 0.1.0, together with its database. FORMAT.md has the old formats, the steps, and what a
 // crash leaves after each of them.
 #pragma once
 
@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <optional>
 
+#include "convert/database.hpp"
 #include "files/file.hpp"
 #include "flotilla/command.hpp"
 #include "flotilla/error.hpp"
@@ -31,7 +32,7 @@ struct OldIdentity {
 /// today's format. After an error, the call may be repeated, and its message says whether 0.1.0 can still open the
 /// directory. Requires: this process has locked the directory.
 [[nodiscard]] Result<void> convert(files::FileSystem& files, const Options& options, const Commands& commands,
-                                   const OldIdentity& identity);
+                                   const OldIdentity& identity, const DatabaseOptions& database);
 
 /// For a directory without the file `node`: removes the log, if an interrupted first start of 0.1.0 has left it.
 [[nodiscard]] Result<void> clear_unfinished(files::FileSystem& files, const std::filesystem::path& data_dir);

@@ -11,7 +11,7 @@
 #include "base/codec.hpp"
 #include "base/crc32c.hpp"
 #include "commands/command_label.hpp"
-#include "convert/old_database.hpp"
+#include "convert/earlier_content.hpp"
 #include "convert/staged_files.hpp"
 #include "log/log.hpp"
 #include "state/values/payload.hpp"

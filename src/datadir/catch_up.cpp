@@ -90,9 +90,6 @@ Result<void> checkpoint_redone(Opened& opened) {
 Result<void> begin_next_run(const Surroundings& surroundings, const Options& options, Opened& opened) {
   datadir::begin_run(opened.identity, surroundings.session);
   pass_on_redo_log(surroundings.files, options, opened.identity);
-  // Directories of 1.x have these files, whose votes this release finds in the redo log.
-  for (const char* const name : {"votes", "abstained"})
-    static_cast<void>(surroundings.files.remove(options.data_dir / name));
   return datadir::write_identity(surroundings.files, identity_path(options.data_dir), opened.identity);
 }
 
@@ -192,6 +189,8 @@ Result<void> replay_published(const Options& options, Index last, Started& start
   if (needs_copy) {
     const bool diverged = done.error() == Errc::diverged;
     if (!started.newest_configuration().has_other_voters(started.identity.node_id)) {
+      if (const auto damage = started.store->disk().damage())
+        return fail(state::with_advice(*damage, started.directory->path()));
       return fail(diverged ? done.error() : start_old_program(done.error()));
     }
     started.store->fence(diverged ? Errc::diverged : Errc::unknown_command);

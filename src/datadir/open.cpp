@@ -122,7 +122,8 @@ Result<Locked> lock_directory(const Start& start) {
   auto [markers, findings] = check_markers(files, options.data_dir);
   if (!findings.empty()) return fail(findings.front().error);
   Locked locked{std::move(*lock), std::move(markers), std::nullopt};
-  const auto identity = read_or_convert_identity(files, options, start.commands);
+  const auto identity =
+      read_or_convert_identity(files, options, start.commands, start.surroundings.conversion_progress);
   if (!identity && identity.error() == Errc::not_found) return locked;
   if (!identity) return fail(identity.error());
   if (options.bootstrap) {
@@ -145,6 +146,11 @@ Result<Opened> open(const Start& start, Locked locked) {
   files::FileSystem& files = surroundings.files;
   if (auto parts = check_parts(files, options.data_dir); !parts) return fail(parts.error());
   if (auto synced = sync_inherited_files(files, options.data_dir); !synced) return fail(synced.error());
+  auto conversion = convert::convert_database(
+      files,
+      {.data_dir = options.data_dir, .log_sink = options.log_sink, .progress = surroundings.conversion_progress});
+  if (!conversion) return fail(conversion.error());
+  if (*conversion) start.conversion = std::move(*conversion);
   Opened opened{
       .lock = std::move(locked.lock), .markers = std::move(locked.markers), .identity = locked.identity.value()};
   // If this created a log in place of a lost one, the next start would accept it.

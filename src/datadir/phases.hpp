@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 
+#include "convert/database.hpp"
 #include "datadir/data_dir.hpp"
 #include "datadir/decisions.hpp"
 #include "datadir/interruption.hpp"
@@ -20,6 +21,7 @@ struct Start {
   const Surroundings& surroundings;
   const Options& options;
   const Commands& commands;
+  std::optional<convert::Conversion>& conversion;  ///< open() sets it if it has converted the database
 };
 
 /// No other process uses the directory, and no marker forbids a start.
@@ -32,7 +34,7 @@ Result<Locked> lock_directory(const Start& start);
 
 /// Makes a new member. Requires: there is no identity.
 Result<Opened> create(const Start& start, Locked locked);
-/// Recovers the log, and returns the database to its checkpoint. Requires: there is an identity.
+/// Converts the database if it has an earlier format, recovers the log, and returns the database to its checkpoint. Requires: there is an identity.
 Result<Opened> open(const Start& start, Locked locked);
 
 /// Whatever must see every entry is attached to the store: the decisions, the safeguards against commands that end the

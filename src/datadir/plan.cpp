@@ -189,6 +189,14 @@ std::string damaged_database(const Error& damage) {
   return fmt::format("the database of this member is damaged ({})", damage.message());
 }
 
+Error damaged_alone(const Error& damage, std::string_view consequence) {
+  return {Errc::damaged,
+          fmt::format("{}, so {}, and no other voter can repair it. Stop the member, and {}. See {}",
+                      damaged_database(damage), consequence, detail::row_of(detail::Cause::wrong_checksum).advice,
+                      damage_page),
+          damage};
+}
+
 Error outvoted_alone(const std::filesystem::path& data_dir) {
   return {Errc::diverged,
           fmt::format(

@@ -88,6 +88,8 @@ inline constexpr std::string_view outvoted_before =
 Error outvoted_alone(const std::filesystem::path& data_dir);
 /// Says that the database of this member is damaged, and how.
 std::string damaged_database(const Error& damage);
+/// The error of a damaged member without other voters. `consequence` is a clause about its database.
+Error damaged_alone(const Error& damage, std::string_view consequence);
 /// Adds to an unknown_command error what to do if no other member can give a copy of its database.
 Error start_old_program(const Error& unknown);
 

@@ -63,7 +63,7 @@ Error diverged(log::Log& log, const state::ReplayCheck::Range& range) {
               "that up first. If it was changed, start the program that ran here before. In the new one, keep the "
               "old function, and register the changed one as a new version (Commands::add). If that is impossible, "
               "the option accept_changed_replay accepts the new results. If a command fails now, that discards its "
-              "acknowledged writes. In rare cases, an unchanged command had read a damaged value. If that has "
+              "acknowledged writes. In rare cases, damage had hidden a row from an unchanged command. If that has "
               "happened, and `flotilla doctor` calls the directory sound, the option is the remedy too{}",
               exact ? fmt::format("entry {} of the log", range.first.value)
                     : fmt::format("one of the entries {} to {} of the log", range.first.value, range.last.value),

@@ -32,9 +32,10 @@ Result<Started> run_phases(const Start& start) {
 /// The commands in the log were accepted, so they get a larger map if they need one. A database that has used up most of
 /// its reserve gets a new one, because removing data needs room too. Options::map_size still decides which commands are
 /// accepted.
-Result<Started> start_with_room(const Surroundings& surroundings, const Options& options, const Commands& commands) {
+Result<Started> start_with_room(const Start& start) {
+  const Options& options = start.options;
   Options roomy = options;
-  if (auto started = run_phases({surroundings, options, commands})) {
+  if (auto started = run_phases(start)) {
     roomy.map_size = started->store->disk().contents_bytes();
     if (roomy.map_size <= options.map_size + state::map_reserve(options.map_size) / 2) return started;
   } else if (started.error() == Errc::map_full) {
@@ -46,7 +47,7 @@ Result<Started> start_with_room(const Surroundings& surroundings, const Options&
            "the database needs more room than Options::map_size gives. Until the next start, its file may grow to {} "
            "bytes. Remove data, or raise map_size (--map-size)",
            roomy.map_size + state::map_reserve(roomy.map_size));
-  return run_phases({surroundings, roomy, commands});
+  return run_phases({start.surroundings, roomy, start.commands, start.conversion});
 }
 
 /// A member tells the others its new address. If that is only the default, they would lose the one that they can reach.
@@ -67,12 +68,23 @@ Result<void> check_address(const Options& options, const Started& started) {
                   own->address, wanted));
 }
 
+/// The usual reason for a refused start is the program, and then the operator needs the earlier one again.
+void undo_conversion(const Start& start) {
+  const auto lock = DirectoryLock::take(start.options.data_dir, start.surroundings.files);
+  if (!lock || !start.conversion->undo()) return;
+  log_line(start.options.log_sink, LogLevel::info, "the start has failed, so the database keeps its earlier format");
+}
+
 }  // namespace
 
 Result<DataDir> start(const Surroundings& surroundings, const Options& options, const Commands& commands) {
-  auto started = start_with_room(surroundings, options, commands);
+  std::optional<convert::Conversion> conversion;
+  const Start start{surroundings, options, commands, conversion};
+  auto started = start_with_room(start).and_then(
+      [&](Started&& unchecked) { return check_address(options, unchecked).map([&] { return std::move(unchecked); }); });
+  if (conversion && !started && started.error() != Errc::shutting_down) undo_conversion(start);
   if (started) {
-    if (auto reachable = check_address(options, *started); !reachable) return fail(reachable.error());
+    if (conversion) conversion->remove_earlier_files();
     if (auto tidied = remove_other_databases(surroundings.files, options, *started, started->needs_copy.has_value());
         !tidied)
       return fail(tidied.error());

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <filesystem>
+#include <functional>
 
 #include "datadir/data_dir.hpp"
 #include "datadir/identity.hpp"
@@ -28,6 +29,7 @@ struct Surroundings {
   std::uint64_t wall_clock = UINT64_MAX;         ///< microseconds since the epoch; only a member that will run needs it
   std::uint64_t deferred_rows_min = UINT64_MAX;  ///< see check_program()
   state::buffer::Automatic buffer = {};
+  std::function<void(unsigned percent)> conversion_progress = {};
 
   files::FileSystem& archive_files() const { return archive != nullptr ? *archive : files; }
 };

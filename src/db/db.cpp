@@ -17,6 +17,7 @@
 #include "db/queries/waiting_calls.hpp"
 #include "db/unsent_backup.hpp"
 #include "flotilla/client.hpp"
+#include "flotilla/detail/host.hpp"
 #include "schema/migration/driver.hpp"
 #include "state/txn/read_value.hpp"
 
@@ -164,18 +165,23 @@ void DB::command(std::string_view name, std::span<const std::string_view> args, 
 }
 
 ReadResult DB::read(Consistency consistency, CallOptions call) {
-  if (!impl_) return Result<ReadTxn>(fail(moved_from()));
-  return consistency == Consistency::local ? impl_->read_local() : impl_->read_after(Index{}, call);
+  return detail::for_application(detail::Host(*this).read(consistency, call));
 }
 
 ReadResult DB::read(Index at_least, CallOptions call) {
   if (!impl_) return Result<ReadTxn>(fail(moved_from()));
-  return at_least ? impl_->read_after(at_least, call) : impl_->read_local();
+  return detail::for_application(at_least ? impl_->read_after(at_least, call) : impl_->read_local());
+}
+
+ReadResult detail::Host::read(Consistency consistency, const CallOptions& call) const {
+  DbImpl* const impl = DbAccess::impl_of(db_);
+  if (impl == nullptr) return Result<ReadTxn>(fail(moved_from()));
+  return consistency == Consistency::local ? impl->read_local() : impl->read_after(Index{}, call);
 }
 
 Result<std::optional<Bytes>> DB::get(std::string_view table, std::string_view key, Consistency consistency,
                                      CallOptions call) {
-  return state::read_value(read(consistency, call), table, key);
+  return state::read_value(detail::Host(*this).read(consistency, call), table, key);
 }
 
 Result<model::Answer<Bytes>> DB::query(std::string_view name, const std::vector<Bytes>& args,

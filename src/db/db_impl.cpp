@@ -139,7 +139,8 @@ Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& co
     options.cancel_open = [cancellation] { return cancellation->is_requested(); };
     pinned = db::with_cancellation(std::move(pinned), cancellation);
   }
-  auto probes = options.answer_probes_while_opening ? db::listen_for_probes(options, secrets) : nullptr;
+  const auto converted = std::make_shared<std::atomic<unsigned>>(100);
+  auto probes = options.answer_probes_while_opening ? db::listen_for_probes(options, secrets, converted) : nullptr;
   const auto open_member = [&] {
     return db::on_replay_thread([&] {
       return member::Member::open({.files = *pinned,
@@ -150,7 +151,8 @@ Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& co
                                    .archive = &files::posix_file_system(),
                                    .wall_clock = wall_clock(),
                                    .deferred_rows_min = deferred_rows_min,
-                                   .buffer = {db::spare_memory_bytes}},
+                                   .buffer = {db::spare_memory_bytes},
+                                   .conversion_progress = [&](unsigned percent) { *converted = percent; }},
                                   options, commands);
     });
   };

@@ -77,6 +77,10 @@ FileSystem& posix_file_system();
 /// Lets the system use the page cache of the first `bytes` of a file for other data. Requires: these bytes are durable.
 void release_cache(const File& file, std::uint64_t bytes) noexcept;
 
+/// Prepares a file for being mapped for writing. A copy-on-write file system needs new space for each change of such a file, and ends the
+/// process with SIGBUS if it has none. So this turns that off where it can, which may empty the file.
+void forbid_copy_on_write(const File& file) noexcept;
+
 /// The directory that holds `path`: "." if it names none.
 std::string directory_of(const std::string& path);
 

@@ -9,7 +9,11 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <linux/fs.h>
+#include <linux/magic.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -275,6 +279,17 @@ Result<void> write_out(const File& file, std::uint64_t offset, std::uint64_t byt
   // The system reports a failed write only once for each open file. Other errors mean that nothing was done.
   if (done == 0 || (errno != EIO && errno != ENOSPC && errno != EDQUOT)) return {};
   return fail(Errc::io_error, fmt::format("write to the disk: {}", std::generic_category().message(errno)));
+}
+
+void forbid_copy_on_write(const File& file) noexcept {
+  const int descriptor = file.descriptor();
+  struct statfs system {};
+  int flags = 0;
+  // Only btrfs knows the flag, and it ignores it for a file that is not empty.
+  if (::fstatfs(descriptor, &system) != 0 || system.f_type != BTRFS_SUPER_MAGIC) return;
+  if (::ioctl(descriptor, FS_IOC_GETFLAGS, &flags) != 0 || (flags & FS_NOCOW_FL) != 0) return;
+  flags |= FS_NOCOW_FL;
+  if (::ftruncate(descriptor, 0) == 0) ::ioctl(descriptor, FS_IOC_SETFLAGS, &flags);
 }
 
 void release_cache(const File& file, std::uint64_t bytes) noexcept {

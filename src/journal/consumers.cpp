@@ -55,7 +55,7 @@ std::optional<std::vector<Status::Consumer>> consumers_of(const state::Store& st
                    .failure = changed_replay_error(pair.first, Index{row->position}, row->acknowledged, lineage)});
     return true;
   };
-  if (!txn || pairs.each(table->second.dbi, {}, add) != 0) return std::nullopt;
+  if (!txn || state::CheckedPairs(pairs, *catalog).each(table->second.dbi, {}, add) != 0) return std::nullopt;
   for (Status::Consumer& consumer : all) {
     if (others.contains(state::restore_mark_key(consumer.name)))
       consumer.failure = state::restored_consumer(consumer.name);

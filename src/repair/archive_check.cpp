@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "convert/earlier_content.hpp"
 #include "state/copies/backup.hpp"
 
 namespace flotilla::repair {
@@ -92,7 +93,7 @@ class ArchiveCheck {
     const std::string path = chain.backup_path(file);
     const auto backup = read_backup(files_, path, file, cluster_);
     if (!backup) return fail(backup.error());
-    const auto content = state::verify_backup(files_, path, *backup, [](std::uint64_t) {});
+    const auto content = convert::verify_any_backup(files_, path, *backup, [](std::uint64_t) {});
     if (!content) return fail(content.error());
     compare(chain, path, {file.last, content->applied.digest});
     ++report_.backups;

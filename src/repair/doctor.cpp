@@ -10,7 +10,7 @@
 #include <fmt/format.h>
 
 #include "convert/convert.hpp"
-#include "convert/old_database.hpp"
+#include "convert/earlier_content.hpp"
 #include "convert/old_log.hpp"
 #include "datadir/directory_lock.hpp"
 #include "datadir/layout.hpp"
@@ -163,7 +163,9 @@ class Examiner {
     report(datadir::Finding::Check::recovery,
            "recovery");  // last, because a recovery that is repeated needs all the rest
     if (found_.sound() && files_.exists(state::damage_marker(database())).value_or(false))
-      then("may need the option accept_changed_replay, if a command had read the damage that this member has reported");
+      then(
+          "may need the option accept_changed_replay, if the damage that this member has reported hid a row from a "
+          "command");
     if (auto room = datadir::check_room_to_start(dir()); !room) then("may fail: {}", room.error().message());
     if (::access(dir().c_str(), W_OK) != 0 && errno == EROFS)
       then("fails while {} is on a read-only file system", dir().string());
@@ -249,13 +251,22 @@ class Examiner {
     const auto file = state::open_pages(database(), *found_.checkpoint, files_);
     if (!file) return problem("database", state::with_advice(file.error(), database()));
     const state::MetaPage& meta = found_.checkpoint->meta;
-    auto content = old_ ? convert::read_old_database(**file, meta).map([](const auto& old) { return old.content; })
-                        : state::read_unchecked_content(**file, meta);
+    const auto format = convert::earlier_format(**file, meta);
+    if (!format) return problem("database", format.error());
+    is_earlier_ = format->has_value();
+    auto content = convert::read_any_content(**file, meta);
     if (!content) {
       return found_.problems.push_back({"database", state::with_advice(content.error(), database()), start_verifies()});
     }
     const auto as_said = state::check_taken_back(database(), *found_.checkpoint, content->txn_id, content->applied);
     if (!as_said) problem("database", state::with_advice(as_said.error(), database()));
+    if (is_earlier_ && !old_) {
+      then(
+          "converts the database from the format {}, which needs room for a second copy. Earlier releases cannot open "
+          "it "
+          "afterwards",
+          content->format);
+    }
     found_.runs = content->runs;
     found_.checkpointed_configuration = content->applied.configuration;
     found_.content = std::move(*content);
@@ -288,7 +299,7 @@ class Examiner {
 
   bool start_verifies() const {
     const state::MetaPage& meta = found_.checkpoint->meta;
-    return old_ || (meta.last_page() + 1) * meta.page_bytes() <= options_.verify_bytes_max ||
+    return is_earlier_ || (meta.last_page() + 1) * meta.page_bytes() <= options_.verify_bytes_max ||
            files_.exists(state::damage_marker(database())).value_or(true);
   }
 
@@ -300,9 +311,9 @@ class Examiner {
       found_.problems.push_back({"database", why, !found_.repairs_itself});
     }
     if (options_.for_recovery || !found_.has_damaged_tables()) return;
-    const Error damage = state::check_checksums(found_.content->damaged_tables).error();
-    found_.repairs_itself =
-        start_verifies() && found_.sound() && found_.configuration.has_other_voters(found_.identity->node_id);
+    const Error damage = state::check_pairs(*found_.content).error();
+    found_.repairs_itself = !is_earlier_ && start_verifies() && found_.sound() &&
+                            found_.configuration.has_other_voters(found_.identity->node_id);
     found_.problems.push_back({"database", found_.repairs_itself ? damage : state::with_advice(damage, database()),
                                start_verifies() && !found_.repairs_itself});
   }
@@ -439,6 +450,7 @@ class Examiner {
   std::vector<datadir::Finding> markers_;
   std::unique_ptr<log::Log> log_;
   std::optional<convert::OldIdentity> old_;  ///< set if the directory is of version 0.1.0
+  bool is_earlier_ = false;                  ///< the database awaits its conversion, which refuses any damage
   bool removed_ = false;
 };
 

@@ -8,6 +8,8 @@
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
+#include "convert/converted_copy.hpp"
+#include "convert/earlier_content.hpp"
 #include "datadir/decisions.hpp"
 #include "datadir/directory_lock.hpp"
 #include "datadir/interruption.hpp"
@@ -35,7 +37,7 @@ std::uint64_t microseconds_of(LogTime time) {
 
 bool is_sound(files::FileSystem& files, const std::filesystem::path& database, const state::Checkpoint& checkpoint) {
   const auto pages = state::open_pages(database, checkpoint, files);
-  return pages && state::read_content(**pages, checkpoint.meta);
+  return pages && convert::read_any_content(**pages, checkpoint.meta).and_then(state::check_pairs);
 }
 
 /// The options that a start uses when it applies entries again.
@@ -45,6 +47,11 @@ Options start_options(const ReplayOptions& options) {
   result.accept_changed_replay = options.accept_changed_replay;
   result.log_sink = log_sink_or_default(options.log_sink);
   return result;
+}
+
+Error damaged_base(const std::filesystem::path& member_dir) {
+  return {Errc::damaged, fmt::format("the database of {} is damaged: `flotilla doctor` says where. Add --backup FILE",
+                                     member_dir.string())};
 }
 
 Error begins_too_late(const std::filesystem::path& member_dir, Index first) {
@@ -267,6 +274,13 @@ Result<void> History::copy_checkpoint(const std::filesystem::path& from, const s
   if (auto room = files::check_room(files, to, bytes, 0); !room) return room;
   const auto source = state::open_pages(from, checkpoint, files_);
   if (!source) return fail(source.error());
+  const auto format = convert::earlier_format(**source, checkpoint.meta);
+  if (!format) return fail(format.error());
+  if (*format) {
+    const auto copied = convert::copy_converted(**source, checkpoint.meta, **format, files, {to, checkpoint.installed});
+    return copied ? Result<void>()
+                  : fail(copied.error() == Errc::damaged ? damaged_base(options_.member_dir) : copied.error());
+  }
   const auto target = files.open(to / "data.mdb", files::FileSystem::Mode::create);
   if (!target) return fail(target.error());
   // If pages are missing, opening the database finds that.
@@ -318,9 +332,7 @@ Result<std::unique_ptr<state::Store>> History::replay(const std::filesystem::pat
                                    .may_map_less = true},
                                   commands);
   if (store ? (*store)->disk().damage().has_value() : store.error() == Errc::damaged) {
-    return fail(Errc::damaged,
-                fmt::format("the database of {} is damaged: `flotilla doctor` says where. Add --backup FILE",
-                            options_.member_dir.string()));
+    return fail(damaged_base(options_.member_dir));
   }
   if (!store) return store;
   if (options_.backup.empty()) {  // make_base() and apply() check a backup

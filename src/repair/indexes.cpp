@@ -27,7 +27,8 @@ namespace {
 
 state::StoredTree tree_named(files::File& file, const state::Content& content, const std::string& name) {
   const auto table = std::ranges::find(content.tables, name, &state::Content::Table::name);
-  return {file, content.pages.value().bytes, table == content.tables.end() ? state::TreeRecord() : table->tree};
+  return {file, content.pages.value().bytes, table == content.tables.end() ? state::TreeRecord() : table->tree,
+          content.has_pair_checksums};
 }
 
 /// Compares an index with its table. It reads both in order, adds a hash for each pair of the index, and subtracts one
@@ -125,13 +126,13 @@ class IndexComparison {
     const bool is_well_formed = !key.empty() && key_type_ && key_type_->value_of_key(Bytes(own) + '\1') &&
                                 state::index_entry(index_.is_unique, Bytes(own), key).second == value;
     if (!is_well_formed) problem_ = "has a malformed pair with the key " + in_quotes(entry);
-    sum_ += declared_ != nullptr ? state::checksum_of({entry, value}) : state::checksum_of({key});
+    sum_ += declared_ != nullptr ? state::checksum_of({entry, value}) : state::checksum_of({key, {}});
   }
   void subtract_row(std::string_view key, std::string_view row) {
     if (declared_ != nullptr) {
       for (const auto& [entry, value] : entries_of(key, row)) sum_ -= state::checksum_of({entry, value});
     } else if (table_.covers(index_, key)) {
-      sum_ -= state::checksum_of({key});
+      sum_ -= state::checksum_of({key, {}});
     }
   }
   void find_row(std::string_view entry, std::string_view value) {

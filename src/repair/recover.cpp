@@ -10,6 +10,7 @@
 #include <fmt/ranges.h>
 
 #include "base/advice.hpp"
+#include "convert/database.hpp"
 #include "datadir/directory_lock.hpp"
 #include "datadir/identity.hpp"
 #include "datadir/layout.hpp"
@@ -374,13 +375,14 @@ Result<void> recover(const datadir::Surroundings& surroundings, const std::vecto
   if (found.needs_salvage) {
     if (auto replaced = replace_log(files, found); !replaced) return replaced;
   }
+  const std::filesystem::path database = datadir::state_path(found.directory);
   if (found.has_damaged_tables()) {
-    const auto accepted =
-        state::Store::accept_damage(found.directory / found.database, *found.checkpoint, *found.content, files);
+    const auto converted = convert::convert_database(files, {.data_dir = found.directory, .accepts_damage = true});
+    if (!converted) return fail(converted.error());
+    const auto accepted = state::Store::accept_damage(database, found.content->damaged_tables, files);
     if (!accepted) return accepted;
   }
   if (found.diverged) {
-    const std::filesystem::path database = found.directory / found.database;
     if (auto removed = files.remove(state::divergence_marker(database)); !removed) return removed;
     if (auto synced = files.sync_directory(database); !synced) return synced;
   }
@@ -403,7 +405,7 @@ Result<void> recover(const datadir::Surroundings& surroundings, const std::vecto
   if (auto kept = datadir::write_recovered(files, found.directory, decision); !kept) return kept;
   // The operator may have just moved the directory to this machine.
   if (auto synced = datadir::sync_inherited_files(files, found.directory); !synced) return synced;
-  if (auto synced = files.sync_directory(found.directory / found.database); !synced) return synced;
+  if (auto synced = files.sync_directory(database); !synced) return synced;
   if (auto synced = datadir::make_durably(files, found.directory); !synced) return synced;
   return datadir::end_change(files, found.directory, "recover");
 }

@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "convert/converted_copy.hpp"
+#include "convert/earlier_content.hpp"
 #include "datadir/directory_lock.hpp"
 #include "datadir/layout.hpp"
 #include "journal/lineage.hpp"
@@ -70,6 +72,16 @@ Result<void> unpack(files::FileSystem& files, const std::filesystem::path& file,
                     const std::filesystem::path& directory, const state::OnRead& progress) {
   const auto source = files.open(file, files::FileSystem::Mode::read);
   if (!source) return fail(source.error());
+  const auto meta = state::read_meta_page(**source);
+  const auto format =
+      meta.and_then([&](const state::MetaPage& read) { return convert::earlier_format(**source, read); });
+  if (!format && format.error() != Errc::damaged) return fail(format.error());
+  if (format && *format) {
+    const auto copy = [&](files::File& data, const state::MetaPage& verified) {
+      return convert::copy_converted(data, verified, **format, files, {.directory = directory, .installed = true});
+    };
+    return state::verify_backup(files, file, backup, progress, copy).map([](const state::Content&) {});
+  }
   auto writer = state::SnapshotWriter::create(
       {.directory = directory, .bytes = backup.bytes, .hash = backup.hash, .files = &files});
   if (!writer) return fail(writer.error());

@@ -65,13 +65,13 @@ Result<RestoredAccess> RestoredAccess::of(files::FileSystem& files, const std::f
   if (!checkpoint) return fail(checkpoint.error());
   const auto file = state::open_pages(database, *checkpoint, files);
   if (!file) return fail(file.error());
-  const auto tree = [&](std::string_view record) {
-    return state::StoredTree(**file, checkpoint->meta.page_bytes(), state::TreeRecord::of(record));
+  const auto tree = [&](std::string_view record, bool has_checksums) {
+    return state::StoredTree(**file, checkpoint->meta.page_bytes(), state::TreeRecord::of(record), has_checksums);
   };
-  state::StoredTree tables = tree(checkpoint->meta.main_tree());
+  state::StoredTree tables = tree(checkpoint->meta.main_tree(), false);
   const auto each_row = [&](std::string_view table, const state::StoredTree::Visit& visit) {
     return tables.get(table).and_then(
-        [&](const auto& record) { return record ? tree(*record).each(visit) : Result<void>(); });
+        [&](const auto& record) { return record ? tree(*record, true).each(visit) : Result<void>(); });
   };
   RestoredAccess access;
   access.restrict_user_ = std::move(restrict_user);

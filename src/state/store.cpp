@@ -11,27 +11,12 @@
 #include "state/apply/timer_admin.hpp"
 #include "state/checkpoints/loaded.hpp"
 #include "state/rows/checksums.hpp"
-#include "state/txn/change_rows.hpp"
+#include "state/txn/accepted_damage.hpp"
 #include "state/txn/table_access.hpp"
 #include "state/txn/txn_state.hpp"
 #include "state/values/readers_program.hpp"
 
 namespace flotilla::state {
-namespace {
-
-/// Makes the next start verify all indexes and rules, and tolerate what differs. Returns LMDB's code.
-int forget_verifications(const Rows& rows) {
-  std::map<std::string, std::string> changed;
-  int code = rows.each(node_prefix, [&](std::string_view key, std::string_view value) {
-    auto row = decode_node(value);
-    if (row && row->shapes.erase(std::string(verified_label)) > 0) changed.emplace(key, encode(*row));
-    return true;
-  });
-  for (const auto& [key, value] : changed) code = code == 0 ? rows.put(key, value) : code;
-  return code;
-}
-
-}  // namespace
 
 // --- Opening and closing
 
@@ -92,23 +77,17 @@ Result<std::unique_ptr<Store>> Store::open_compacted(const std::filesystem::path
   return made;
 }
 
-Result<void> Store::accept_damage(const std::filesystem::path& directory, const Checkpoint& checkpoint,
-                                  const Content& content, files::FileSystem& files) {
+Result<void> Store::accept_damage(const std::filesystem::path& directory, const std::vector<std::string>& tables,
+                                  files::FileSystem& files) {
   constexpr std::size_t room_bytes = 64u << 20;
-  const std::size_t map_size = (checkpoint.meta.last_page() + 1) * checkpoint.meta.page_bytes() + room_bytes;
+  const auto checkpoint = read_checkpoint(directory, files);
+  if (!checkpoint) return fail(checkpoint.error());
+  // The pages of the checkpoint cannot be reused, and a mirror is written again as a whole.
+  const std::size_t map_size = 3 * (checkpoint->meta.last_page() + 1) * checkpoint->meta.page_bytes() + room_bytes;
   const auto store =
       open_database({.directory = directory, .map_size = map_size, .verify_bytes_max = 0, .files = &files}, {});
   if (!store) return fail(store.error());
-  const Environment& env = (*store)->databases_.current()->environment();
-  const auto record_checksums = [&](const Rows& rows) {
-    for (const Content::Table& table : content.tables) {
-      const int code = rows.put(table_key(table.name), encode(TableRow{table.kind, table.checksum}));
-      if (code != 0) return code;
-    }
-    const int code = rows.accept_damage();
-    return code == 0 ? forget_verifications(rows) : code;
-  };
-  auto begun = change_rows(env, "record a checksum", record_checksums).and_then([&] {
+  auto begun = accept_tables(*(*store)->databases_.current(), tables).and_then([&] {
     return (*store)->disk_.begin_checkpoint();
   });
   if (!begun) return fail(begun.error());

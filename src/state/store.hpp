@@ -40,10 +40,10 @@ class Store {
   /// Thread: apply.
   Result<std::unique_ptr<Store>> open_compacted(const std::filesystem::path& directory) const;
   ~Store();
-  /// Makes the present contents of damaged tables count as right, durably. `content` is that of `checkpoint`, the one
-  /// in force in `directory`. Requires: the log is durable up to the checkpoint. Errors: see open().
-  [[nodiscard]] static Result<void> accept_damage(const std::filesystem::path& directory, const Checkpoint& checkpoint,
-                                                  const Content& content, files::FileSystem& files);
+  /// Makes the present contents of these tables and of the reserved one count as right, durably. Requires: the log is durable up to
+  /// the checkpoint in `directory`. Errors: see open().
+  [[nodiscard]] static Result<void> accept_damage(const std::filesystem::path& directory,
+                                                  const std::vector<std::string>& tables, files::FileSystem& files);
   /// Closes the database, or leaves that to its last read transaction, and releases the commands. While this runs, no
   /// function but read() may be called; afterwards, read() returns `closed`.
   void close();

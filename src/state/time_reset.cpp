@@ -28,17 +28,14 @@ Result<void> rewrite_rows(const Environment& env, std::string_view prefix, const
     const auto step = [&](const Rows& rows) {
       std::vector<std::pair<std::string, std::string>> found;
       std::size_t bytes = 0;
-      bool is_intact = true;
       rest.clear();
-      int code = rows.each_stored(prefix, from, [&](const StoredRow& row) {
-        if (bytes >= step_bytes_max) rest = row.key;
-        is_intact = row.is_intact();
-        if (!is_intact || !rest.empty()) return false;
-        bytes += row.key.size() + row.bytes.size();
-        found.emplace_back(row.key, row.value());
+      int code = rows.each(prefix, from, [&](std::string_view key, std::string_view value) {
+        if (bytes >= step_bytes_max) rest = key;
+        if (!rest.empty()) return false;
+        bytes += key.size() + value.size();
+        found.emplace_back(key, value);
         return true;
       });
-      if (!is_intact) return lmdb::wrong_row;  // a new checksum would hide the damage
       for (const auto& [key, value] : found) {
         if (code == 0) code = rewrite(rows, key, value);
       }
@@ -74,20 +71,14 @@ Result<void> set_time_back(files::FileSystem& files, const std::filesystem::path
   const auto move_request = [&](const Rows& rows, const std::string& key, const std::string& value) {
     auto request = decode_request(value);
     if (!request) return lmdb::wrong_row;
-    int code = rows.remove(expiry_key(request->expires, request->index));
     request->expires = earlier(request->expires);
-    if (code == 0) code = rows.put(key, encode(*request));
-    return code != 0 ? code : rows.put(expiry_key(request->expires, request->index), key.substr(request_prefix.size()));
-  };
-  // The index would have to change with each of these rows. So they become rows by id, which need none.
-  const auto move_named = [&](const Rows& rows, const std::string& key, const std::string& value) {
-    auto request = decode_request(value);
-    if (!request) return lmdb::wrong_row;
     const int code = rows.remove(key);
-    if (code != 0 || request->expires <= loaded->applied.time) return code;
-    return move_request(rows, request_key(std::string_view(key).substr(named_key(0, {}).size())), value);
+    return code != 0 ? code
+                     : rows.put(named_key(request->expires, key.substr(named_key(0, {}).size())), encode(*request));
   };
-  const auto remove = [](const Rows& rows, const std::string& key, const std::string&) { return rows.remove(key); };
+  const auto move_index = [&](const Rows& rows, const std::string& key, const std::string& entries) {
+    return rows.put(key, RequestIndex::with_times(entries, earlier));
+  };
   Applied applied = loaded->applied;
   applied.time = earlier(applied.time);
   const auto move_applied = [&](const Rows& rows) {
@@ -96,10 +87,9 @@ Result<void> set_time_back(files::FileSystem& files, const std::filesystem::path
   };
 
   const auto begun = rewrite_rows(*env, timer_prefix, move_timer)
-                         .and_then([&] { return rewrite_rows(*env, request_prefix, move_request); })
-                         .and_then([&] { return rewrite_rows(*env, named_prefix, move_named); })
-                         .and_then([&] { return rewrite_rows(*env, request_log_prefix, remove); })
-                         .and_then([&] { return rewrite_rows(*env, request_chunk_prefix, remove); })
+                         .and_then([&] { return rewrite_rows(*env, named_prefix, move_request); })
+                         .and_then([&] { return rewrite_rows(*env, request_log_prefix, move_index); })
+                         .and_then([&] { return rewrite_rows(*env, request_chunk_prefix, move_index); })
                          .and_then([&] { return change_rows(*env, "set the time back", move_applied); })
                          .and_then([&] { return checkpoint.begin(env, applied); });
   if (!begun) return fail(begun.error());

@@ -397,11 +397,15 @@ void Cluster::begin_step(std::size_t member, Completion done, std::uint32_t rows
 
 ReadResult Cluster::read(std::size_t member) const {
   if (!is_running(member)) return Result<ReadTxn>(fail(Errc::closed, fmt::format("member {} does not run", member)));
-  return parts_->at(member).member().read();
+  return detail::for_application(parts_->at(member).member().read());
 }
 
 Result<std::optional<Bytes>> Cluster::get(std::size_t member, std::string_view table, std::string_view key) const {
-  return state::read_value(read(member), table, key);
+  try {
+    return state::read_value(read(member), table, key);
+  } catch (const ReadError& thrown) {
+    return fail(thrown.error());
+  }
 }
 
 Subscription Cluster::subscribe(std::size_t member, Subscribe what, FeedHandler handler) {

@@ -199,7 +199,7 @@ Result<void> Scratch::pass_time(std::chrono::microseconds span) {
 }
 
 ReadTxn Scratch::read() const {
-  return parts_->database.store->read().value();
+  return detail::for_application(parts_->database.store->read()).value();
 }
 
 std::optional<Bytes> Scratch::get(std::string_view table, std::string_view key) const {

@@ -3,6 +3,7 @@
 
 usage: rescue_test.py PROGRAM [-k PART_OF_A_NAME]
 """
+import contextlib
 import os
 import re
 import shutil
@@ -522,17 +523,16 @@ class Rescue(ProgramCase):
         self.recover('--salvage', member.directory)
         self.assertEqual(self.member('one').run('get', 't', 'late').strip(), 'value of late')
 
-    def test_a_command_that_has_read_a_damaged_value_runs_again_on_the_correct_one(self):
+    def test_a_command_that_meets_a_damaged_value_runs_after_a_restart_from_the_checkpoint(self):
         member = self.member('one', '--redis')
         member.run('checkpoint')
         self.assertEqual(self.redis(member, 'SET a "value of a"'), b'+OK\r\n')
         self.damage(member.directory, 'state/data.mdb', 'a')
-        self.redis(member, 'APPEND a !')
-        self.assertIn('checksum', self.refusal('compact', '-c', member.address))
-        member.close()
-        self.assertIn('accept_changed_replay', self.program.run('doctor', member.directory))
-        self.assertIn('had read a damaged value. If that has happened', self.refusal('serve', member.directory, '--listen', member.address))
-        member = self.member('one', '--redis', '--set', 'accept_changed_replay=true')
+        with contextlib.suppress(ConnectionError):
+            self.assertFalse(self.redis(member, 'APPEND a !').startswith(b':'))
+        self.assertNotEqual(member.process.wait(60), 0)
+        self.assertIn('sound', self.program.run('doctor', member.directory))
+        member = self.member('one', '--redis')
         self.assertIn(b'value of a!', self.redis(member, 'MGET a'))
 
     def test_changed_results_are_not_accepted_on_a_large_database_that_is_damaged(self):

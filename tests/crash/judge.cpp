@@ -244,7 +244,7 @@ std::string check_contents(const std::filesystem::path& data_dir, const Truth& t
   const Tables tables = read_tables(read_whole(data_dir / "state" / "data.mdb"));
   std::uint64_t sum = 0;
   for (const auto& [name, part] : tables.sums) {
-    if (name != "__flotilla" && !is_index_table(name)) sum += part;
+    if (!name.starts_with("__") && !is_index_table(name)) sum += part;
   }
   if (sum != truth.sum_at(index))
     return fmt::format("the database does not have the contents that entry {} leaves", index);

@@ -37,13 +37,14 @@ T at(std::string_view bytes, std::size_t offset) {
 }
 
 struct TableRecord {
+  std::uint16_t flags = 0;
   std::uint16_t depth = 0;
   std::uint64_t entries = 0;
   std::uint64_t root = no_page;
 };
 TableRecord table_at(std::string_view bytes, std::size_t offset) {
-  return {at<std::uint16_t>(bytes, offset + 6), at<std::uint64_t>(bytes, offset + 32),
-          at<std::uint64_t>(bytes, offset + 40)};
+  return {at<std::uint16_t>(bytes, offset + 4), at<std::uint16_t>(bytes, offset + 6),
+          at<std::uint64_t>(bytes, offset + 32), at<std::uint64_t>(bytes, offset + 40)};
 }
 
 class Walker {
@@ -106,7 +107,9 @@ class Walker {
     std::uint64_t& sum = tables_.sums[name];
     std::uint64_t& rows = tables_.rows[name];
     walk(record, [&](std::string_view key, std::string_view value, bool) {
-      sum += row_hash(name, key, value);
+      // A value of a plain table ends with its checksum. Duplicates have a mirror instead.
+      const bool has_checksum = (record.flags & duplicates) == 0;
+      sum += row_hash(name, key, value.substr(0, value.size() - (has_checksum ? 4 : 0)));
       ++rows;
       if (name == "__flotilla") tables_.reserved.emplace(key, value);
     });

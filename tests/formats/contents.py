@@ -5,6 +5,7 @@ import subprocess
 from workload import as_text
 
 RESERVED = '__flotilla'
+MIRROR = '__mirror:'
 READS = {b'+string': 'GET {}', b'+list': 'LRANGE {} 0 -1', b'+set': 'SMEMBERS {}', b'+hash': 'HGETALL {}',
          b'+zset': 'ZRANGE {} 0 -1 WITHSCORES', b'+stream': 'XINFO STREAM {} FULL COUNT 0'}
 
@@ -25,6 +26,11 @@ def dump(file):
 def of_file(file):
     tables = dump(file)
     reserved = dict(tables.pop(RESERVED))
+    if len(reserved['format']) > 4:  # it has a checksum, so the other values do too, unless they have a mirror
+        mirrors = {name: tables.pop(MIRROR + name) for name in list(tables) if MIRROR + name in tables}
+        assert all(tables[name] == pairs for name, pairs in mirrors.items()), 'a table differs from its mirror'
+        tables |= {name: [[key, value[:-4]] for key, value in pairs] for name, pairs in tables.items()
+                   if name not in mirrors}
     index, _, _, _, digest = struct.unpack_from('<5Q', reserved['applied'].encode('latin-1'))
     timers = {key: value for key, value in reserved.items() if key.startswith('timer/')}
     return {'index': index, 'digest': f'{digest:016x}', 'timers': timers, 'tables': tables}

@@ -9,7 +9,7 @@
 
 #include "base/random.hpp"
 #include "convert/convert.hpp"
-#include "convert/old_database.hpp"
+#include "convert/earlier_content.hpp"
 #include "convert/old_log.hpp"
 #include "datadir/conversion.hpp"
 #include "formats/old_set.hpp"
@@ -62,6 +62,13 @@ class Image {
     return old && !old->is_decided;
   }
 
+  bool needs_lmdb(MemoryFileSystem& files) const {
+    const auto checkpoint = state::read_checkpoint(data / "state", files).value();
+    return convert::earlier_format(*state::open_pages(data / "state", checkpoint, files).value(), checkpoint.meta)
+        .value()
+        .has_value();
+  }
+
   /// Version 0.1.0 must find its data until the conversion is decided, and the next conversion must find it in any case.
   void check(MemoryFileSystem& files) const {
     if (is_undecided(files)) REQUIRE(describe(files) == expected_);
@@ -92,9 +99,8 @@ class Image {
     const auto checkpoint = state::read_checkpoint(data / "state", files);
     if (!checkpoint) return checkpoint.error().message();
     const auto pages = state::open_pages(data / "state", *checkpoint, files).value();
-    const auto content =
-        is_old ? convert::read_old_database(*pages, checkpoint->meta).map([](const auto& old) { return old.content; })
-               : state::read_content(*pages, checkpoint->meta);
+    const auto content = convert::read_any_content(*pages, checkpoint->meta);
+    if (content && (content->format == state::format_version) == is_old) return "the database has the wrong format";
     if (!content) return content.error().message();
     return text + fmt::format(", checkpoint {} {}, applied {}, hash {}, runs {}", checkpoint->index.value,
                               checkpoint->installed, content->applied.index.value, *content->hash,
@@ -107,7 +113,7 @@ class Image {
 
  public:
   const std::filesystem::path data = dir_ / "data";
-  MemoryFileSystem disk{dir_.path()};  ///< with a real directory, which LMDB needs until the conversion is decided
+  MemoryFileSystem disk{dir_.path()};  ///< with a real directory, which LMDB needs
 };
 
 Survives none() {
@@ -165,7 +171,7 @@ TEST_CASE("a decided conversion that is killed, and loses power while it is fini
       for (std::size_t lost = 0; lost < files->unsynced(); ++lost, ++cases) {
         const auto crashed = files->clone();
         crashed->crash(all_but(lost));
-        const bool needs_lmdb = image.is_undecided(*crashed);
+        const bool needs_lmdb = image.needs_lmdb(*crashed);
         if (needs_lmdb) image.disk.become(*crashed);
         image.check(needs_lmdb ? image.disk : *crashed);
       }

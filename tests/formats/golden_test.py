@@ -218,6 +218,30 @@ class Golden:
 
 
 class OfFirstMajor(Golden):
+    def database_of(self, name):
+        """Returns the files of all databases in a directory, apart from their locks."""
+        return {str(file): file.read_bytes() for file in (self.files / name).glob('state.*/*') if file.name != 'lock.mdb'}
+
+    def test_a_refused_start_leaves_the_database_in_its_format(self):
+        before = self.database_of('closed')
+        refused = self.program.attempt('serve', self.files / 'closed', '--listen', '127.0.0.1:0', '--cluster-id', '1' * 32)
+        self.assertIn('keeps its earlier format', refused.stderr)
+        self.assertTrue(self.database_of('closed') == before)
+
+    def test_a_damaged_database_is_converted_only_by_a_salvage(self):
+        file = self.files / 'closed/state/data.mdb'
+        key, value = next(pair for pair in self.expected['closed']['tables']['accounts'] if pair[1])
+        stored = (key + value).encode('latin-1')
+        file.write_bytes(file.read_bytes().replace(stored, stored[:-1] + bytes([stored[-1] ^ 1])))
+        before = self.database_of('closed')
+        refused = self.program.attempt('serve', self.files / 'closed', '--listen', '127.0.0.1:0')
+        self.assertRegex(refused.stderr, 'in table accounts.*Nothing was changed.*--salvage')
+        self.assertTrue(self.database_of('closed') == before)
+        self.program.run('recover', '--yes', '--salvage', self.files / 'closed')
+        with self.member('closed') as member:
+            member.wait()
+            self.assertIn([key, value[:-1] + chr(ord(value[-1]) ^ 1)], contents.of_member(member)['tables']['accounts'])
+
     def test_recorded_members_and_clients_are_refused_with_the_reason(self):
         def told(member, *messages):
             with socket.create_connection(('127.0.0.1', member.port), timeout=PATIENCE) as connection:

@@ -19,10 +19,13 @@ endif
 test('formats_unconfirmed', find_program('unconfirmed.py'), args: accounts, env: {'PYTHONDONTWRITEBYTECODE': '1'},
      suite: 'system', timeout: 120)
 # For the next test:
-configure_file(input: 'sets/0.1.0.tar.xz', output: '0.1.0.tar.xz', copy: true)
+foreach release : ['0.1.0', '1.0.0', '1.0.1', '1.1.0', '1.2.0', '1.3.0']
+  configure_file(input: 'sets' / release + '.tar.xz', output: release + '.tar.xz', copy: true)
+endforeach
 configure_file(input: '0.1.0/api_0.tar.xz', output: 'api_0.tar.xz', copy: true)
 test('formats_conversion',
-     executable('test_conversion', 'conversion_test.cpp', 'conversion_crash_test.cpp', objects: memory_files,
+     executable('test_conversion', 'conversion_test.cpp', 'conversion_crash_test.cpp', 'database_conversion_test.cpp',
+                objects: memory_files,
                 link_with: standard_lib, include_directories: lib_include, dependencies: [db_dep, test_dep]),
      suite: 'system', timeout: 300)
 test('formats_programs', find_program('programs_test.py'), args: [meson.project_build_root(), cpp.cmd_array()],

@@ -18,11 +18,10 @@ inline std::map<std::string, std::string> own_rows(const state::Store& store) {
   const auto txn = store.databases().get()->read_applied(pairs).value();
   state::Rows(pairs, store.databases().get()->environment().reserved())
       .each("", [&](std::string_view key, std::string_view value) {
-        std::uint64_t expires =
-            state::id_of_key(key.substr(0, state::expiry_prefix.size() + 8), state::expiry_prefix).value_or(UINT64_MAX);
+        std::uint64_t expires = UINT64_MAX;
         if (key.starts_with(state::request_log_prefix) || key.starts_with(state::request_chunk_prefix)) return true;
         if (key == state::request_index_key) value = {};
-        if (key.starts_with(state::request_prefix) || key.starts_with(state::named_prefix))
+        if (key.starts_with(state::named_prefix))
           expires = state::decode_request(value).value_or(state::Request()).expires;
         if (expires > store.machine().applied_time()) rows.emplace(key, value);
         return true;

@@ -18,6 +18,8 @@ model_calls = executable('test_model_calls', 'calls_test.cpp', 'queries_test.cpp
 test('model_calls', model_calls, args: '-tce=sql: *', suite: ['unit', 'threads', 'asan'], timeout: 120)
 if sqlite_dep.found()
   test('sql', model_calls, args: '-tc=sql: *', suite: ['unit', 'threads'], timeout: 240)
+  test('flipped_bits', executable('test_flipped_bits', '../lib/sql/flipped_bits_test.cpp', dependencies: [servers_dep, test_dep]),
+    suite: 'unit', timeout: 240)
   test('sql_beside_sqlite', model_calls, args: '-tc=sql: memory*', env: {'USES_SQLITE_FIRST': '1'}, suite: 'unit', timeout: 120)
 endif
 # The arguments are the seed and the number of schemas. Each schema takes several seconds to compile.

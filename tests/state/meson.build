@@ -5,7 +5,7 @@ state_tests = executable('test_state', 'values/payload_test.cpp', 'rows/requests
 test('state', beside, args: [state_tests, sanitized ? '1' : '3'],
   suite: ['unit', 'threads', 'main', 'asan'], timeout: 120)
 # Apart from the others, because it tolerates one leak of LMDB's.
-test('views', executable('test_views', 'txn/read_ahead_test.cpp', 'txn/read_budget_test.cpp', 'values/decision_test.cpp', 'txn/views_test.cpp', '../engine/lmdb/writes_test.cpp', dependencies: [schema_dep, test_dep]), suite: ['unit', 'asan'], timeout: 120)
+test('views', executable('test_views', 'txn/checked_reads_test.cpp', 'txn/read_ahead_test.cpp', 'txn/read_budget_test.cpp', 'values/decision_test.cpp', 'txn/views_test.cpp', '../engine/lmdb/writes_test.cpp', dependencies: [schema_dep, test_dep]), suite: ['unit', 'asan'], timeout: 120)
 test('content', executable('test_content', 'copies/content_test.cpp', dependencies: [schema_dep, test_dep]), suite: ['unit', 'main'])
 test('state_typed', executable('test_state_typed', 'values/shape_test.cpp', 'txn/typed_test.cpp', dependencies: [schema_dep, msgpack_dep, test_dep]),
   suite: 'unit')

@@ -24,15 +24,14 @@ TEST_CASE("the reserved table has the documented rows") {
   std::map<std::string, std::string> rows;
   const auto all = dump(rig.options().directory);
   for (const auto& [key, value] : all.at("__flotilla")) {
-    const std::string bare = key == "format" ? value : value.substr(0, value.size() - 4);
-    if (key != "format")
-      CHECK(flotilla::get_fixed<std::uint32_t>(value.data() + bare.size()) == flotilla::crc32c(key + bare));
+    const std::string bare = value.substr(0, value.size() - 4);
+    CHECK(flotilla::get_fixed<std::uint32_t>(value.data() + bare.size()) == flotilla::crc32c(key + bare));
     rows[to_hex(key)] = to_hex(bare);
   }
   const auto key = [](std::string_view text, std::string_view id = {}) {
     return to_hex(std::string(text)) + std::string(id);
   };
-  CHECK(rows.at(key("format")) == "05000000");
+  CHECK(rows.at(key("format")) == "09000000");
   CHECK(rows.at(key("applied")) ==
         "0700000000000000"
         "0100000000000000"
@@ -40,8 +39,8 @@ TEST_CASE("the reserved table has the documented rows") {
         "0100000000000000"
         "3c2ad6f38eecc837");
   CHECK(rows.at(key("configuration")) == to_hex(flotilla::raft::encode(configuration)));
-  CHECK(rows.at(key("table/t")) == "008f6a2c7ea106eb29");
-  CHECK(rows.at(key("table/d")) == "018f6a2c7ea106eb29");
+  CHECK(rows.at(key("table/t")) == "002b713111f6a859e0");
+  CHECK(rows.at(key("table/d")) == "012b713111f6a859e0");
   CHECK(rows.at(key("node/", "0000000000000102")) ==
         "0300000000000000"
         "0504000000000000"
@@ -61,15 +60,19 @@ TEST_CASE("the reserved table has the documented rows") {
             "0400000000000000"
             "0b00"
             "00000000");
-  CHECK(rows.at(key("request/r1")) ==
+  CHECK(rows.at(key("named/", "00000000000f462f" + to_hex("r1"))) ==
         "2f460f0000000000"
         "0700000000000000"
         "b5971f6388dac05c"
         "0000"
         "0100000076");
-  CHECK(rows.at(key("expiry/", "00000000000f462f0000000000000007")) == to_hex("r1"));
-  CHECK(rows.size() == 9);
-  CHECK(all.size() == 3);
+  CHECK(rows.at(key("request index")).substr(16) == "0e800000000000000000000000");
+  CHECK(rows.at(key("named log/", std::string(32, '0'))).substr(8) == "2f460f0000000000");
+  CHECK(rows.size() == 10);
+  CHECK(to_hex(all.at("t").at(0).second) == to_hex("v") + "108a378f");
+  CHECK(all.at("d") == decltype(all)::mapped_type{{"k", "v"}});
+  CHECK(all.at("__mirror:d") == all.at("d"));
+  CHECK(all.size() == 4);
 }
 
 TEST_CASE("a database with another format, or made by another program, is refused") {
@@ -101,14 +104,13 @@ TEST_CASE("a database with another format, or made by another program, is refuse
     REQUIRE_FALSE(opened);
     return opened.error();
   };
-  CHECK(refused("__flotilla", "format", std::string("\11\0\0\0", 4)) == Errc::version_unsupported);
+  CHECK(refused("__flotilla", "format", std::string("\12\0\0\0", 4)) == Errc::version_unsupported);
   CHECK(refused("__flotilla", "applied", "short") == Errc::damaged);
   CHECK(refused("__flotilla", "configuration", "short") == Errc::damaged);
   CHECK(refused("__flotilla", "session/12345678", "short") == Errc::damaged);
   CHECK(refused("__flotilla", "node/12345678", "short") == Errc::damaged);
-  CHECK(refused("__flotilla", "request/order 1", "short") == Errc::damaged);
-  CHECK(refused("__flotilla", "expiry/short", "order 1") == Errc::damaged);
-  CHECK(refused("__flotilla", "expiry/1234567812345678", std::string(256, 'r')) == Errc::damaged);
+  CHECK(refused("__flotilla", "named/12345678order 1", "short") == Errc::damaged);
+  CHECK(refused("__mirror:t", "k", "v") == Errc::damaged);
   CHECK(refused("__flotilla", "table/t", "\x05") == Errc::damaged);
   CHECK(refused("__flotilla", "table/t", "\x01") == Errc::damaged);
   CHECK(refused("__flotilla", "table/gone", std::string(1, '\0')) == Errc::damaged);

@@ -22,6 +22,10 @@ class Host {
  public:
   explicit Host(DB& db) noexcept : db_(db) {}
 
+  /// Like DB::read(), but the transaction throws no ReadError. It finds nothing instead, so the caller must ask ReadTxn::error()
+  /// before it acts on what it has read.
+  ReadResult read(Consistency consistency = Consistency::local, const CallOptions& call = {}) const;
+
   // ---- Queries
 
   /// These two work like DB::query(), but fail with `closed` once the caller has gone.

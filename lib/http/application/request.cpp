@@ -57,7 +57,7 @@ Result<std::string> request_id_of(http::Visit& visit, std::string_view command) 
 Result<void> catch_up(http::Visit& visit, const model::QueryOptions& wanted) {
   const auto has_entry = [&] {
     if (!wanted.at_least) return true;
-    const auto txn = visit.db.read();
+    const auto txn = detail::Host(visit.db).read();
     return !txn || txn->index() >= wanted.at_least;  // the query reports the error
   };
   if (wanted.consistency == Consistency::local && has_entry()) return {};

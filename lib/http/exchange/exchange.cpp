@@ -86,7 +86,7 @@ std::string failure_event(const Error& error) {
 }
 
 Result<ReadTxn> read_as(DB& db, const model::Caller& caller, const model::Permission& wanted) {
-  Result<ReadTxn> txn = db.read();
+  Result<ReadTxn> txn = detail::Host(db).read();
   if (!txn) return fail(detail::Host(db).for_caller(caller, txn.error()));
   if (const Result<void> allowed = caller.check(*txn, wanted); !allowed)
     return fail(detail::Host(db).for_caller(caller, allowed.error()));
@@ -104,8 +104,7 @@ Result<void> Exchange::check_right() const {
 Reply read_reply(const Exchange& exchange, Result<ReadTxn>& txn, ReplyOf reply_of) {
   Reply reply =
       txn ? reply_of(exchange, *txn) : make_reply(detail::Host(exchange.db).for_caller(exchange.caller, txn.error()));
-  if (txn && txn->error() && detail::is_end_user(exchange.caller))
-    reply = make_reply(detail::Host(exchange.db).for_end_user(*txn->error()));
+  if (txn && txn->error()) reply = make_reply(detail::Host(exchange.db).for_caller(exchange.caller, *txn->error()));
   txn = fail(Errc::closed, "");
   return reply;
 }
@@ -254,7 +253,7 @@ asio::awaitable<void> Exchange::send_changed(std::string etag) {
 }
 
 void Exchange::set_index(Reply& reply) const {
-  if (const auto txn = db.read()) reply.set("Flotilla-Index", std::to_string(txn->index().value));
+  if (const auto txn = detail::Host(db).read()) reply.set("Flotilla-Index", std::to_string(txn->index().value));
 }
 
 asio::awaitable<void> Exchange::begin_stream(std::string_view type, std::optional<std::uint64_t> bytes) {

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/host.hpp"
 #include "http/tables/typed_rows.hpp"
 
 namespace flotilla::http {
@@ -255,7 +256,7 @@ std::string Observer::status(const Survey::Result& result, std::int64_t time_ms,
         fmt::format(R"({}{{"time_ms":{},"kind":{},"text":{},"mark":{}}})", events.empty() ? "" : ",", event.time_ms,
                     json(event.kind), json(event.text), event.mark.empty() ? "null" : json(event.mark));
   }
-  const auto txn = db_.read();
+  const auto txn = detail::Host(db_).read();
   const std::uint64_t tables = txn ? txn->tables().size() : 1;
   return fmt::format(
       R"({{"time_ms":{},"cluster":{},"here":{},"verdict":{},"sample":{},"members":[{}],"stages":{},"events":[{}]}})",

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/host.hpp"
 #include "http/calls/commands.hpp"
 
 namespace flotilla::http {
@@ -58,7 +59,7 @@ Result<JsonAnswer> SocketCalls::answer_of(const Running& call) const {
   if (!*call.result) return fail(call.result->error());
   Result<std::string> result = command_result_as_json(call.function, **call.result);
   if (!result) return fail(result.error());
-  const Result<ReadTxn> txn = exchange_.db.read();
+  const Result<ReadTxn> txn = detail::Host(exchange_.db).read();
   return JsonAnswer{std::move(*result), txn ? txn->index() : Index(), type_field(call.function, call.wants_type)};
 }
 

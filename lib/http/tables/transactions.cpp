@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/host.hpp"
 #include "flotilla/model/errors.hpp"
 #include "http/exchange/exchange.hpp"
 #include "http/tables/transaction_request.hpp"
@@ -13,7 +14,7 @@ namespace {
 using SharedRequest = std::shared_ptr<const TransactionRequest>;
 
 bool has_applied(DB& db, Index index) {
-  const ReadResult txn = db.read();
+  const ReadResult txn = detail::Host(db).read();
   return index && txn && txn->index() >= index;
 }
 

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/host.hpp"
 #include "http/exchange/events.hpp"
 #include "http/exchange/exchange.hpp"
 #include "http/request/input.hpp"
@@ -23,7 +24,7 @@ std::string typed_change(DB& db, TypedRows& typed, const Event& event) {
   const auto row = event.operation == Write::Operation::put ? std::optional(event.value) : std::nullopt;
   model::JsonRow shown = typed.table.json(event.key, row);
   if (!shown.error.empty()) {
-    const Result<ReadTxn> txn = db.read();
+    const Result<ReadTxn> txn = detail::Host(db).read();
     const auto newer = txn ? typed_table(*txn, typed.table.name()) : fail(txn.error());
     if (newer && newer->json(event.key, row).error.empty()) typed.table = *newer;
     shown = typed.table.json(event.key, row);
@@ -94,7 +95,7 @@ class News : public std::enable_shared_from_this<News> {
     const std::size_t limit = detail::client_memory_limit(db.streams());
     const std::size_t waiting_max = std::min(waiting_bytes_max, limit / 8);
     if (news.view != nullptr || largest_entry_bytes(news) > limit / 2) {
-      content_ = listings_.hold(db.read()).value_or(nullptr);  // the view ends with this call
+      content_ = listings_.hold(detail::Host(db).read()).value_or(nullptr);  // the view ends with this call
       lost_ = !content_;
       if (content_) shown_ = {position_.cluster_id, content_->index(), content_->digest()};
       texts_.clear();

@@ -1,5 +1,6 @@
 // Clients that wait while there is nothing for them: see wait.hpp.
 #include "redis/server/blocked.hpp"
+#include "flotilla/detail/host.hpp"
 
 #include "redis/shared/wait.hpp"
 
@@ -24,7 +25,7 @@ Bytes error_reply(std::string_view text) {
 /// Calls `look` with a read transaction, which ends before the client waits. What it throws becomes the reply.
 template <class Look>
 std::optional<Bytes> look_into(DB& db, unsigned database, Look look) try {
-  const ReadResult txn = db.read();
+  const ReadResult txn = detail::Host(db).read();
   if (!txn) return error_reply(text_of(txn.error()));
   Space space(*txn, database);
   std::optional<Bytes> reply = look(space, *txn);
@@ -80,7 +81,7 @@ std::optional<Bytes> next_look(DB& db, unsigned database, const Command& command
 /// The rows whose changes concern a client that waits.
 Waiters::Rows rows_to_watch(DB& db, unsigned database, const Wait& wait) {
   Waiters::Rows rows{{std::string(databases_row), std::string(meta_table)}};
-  if (const ReadResult txn = db.read()) {
+  if (const ReadResult txn = detail::Host(db).read()) {
     const Space space(*txn, database);
     for (const std::string_view key : wait.keys()) rows.emplace_back(Space::row_name(key), space.table_name());
   }

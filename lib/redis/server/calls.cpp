@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "redis/resp/refusal.hpp"
+
 namespace flotilla::redis {
 namespace {
 
@@ -37,8 +39,12 @@ bool is_unknown(const Error& error) {
 
 bool is_temporary(const Error& error) {
   return error == Errc::no_leader || error == Errc::overloaded || error == Errc::timeout ||
-         error == Errc::shutting_down || error == Errc::diverged || error == Errc::stopped ||
+         error == Errc::shutting_down || error == Errc::diverged || error == Errc::damaged || error == Errc::stopped ||
          error == Errc::proposal_dropped;
+}
+
+void require_intact(const ReadTxn& txn) {
+  if (txn.error()) refuse(text_of(*txn.error()));
 }
 
 std::string text_of(const Error& error) {

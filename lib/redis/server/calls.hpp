@@ -19,6 +19,8 @@ bool is_temporary(const Error& error);
 /// Returns the error text for a client. Some clients know the code TRYAGAIN, which says that the command may be
 /// repeated.
 std::string text_of(const Error& error);
+/// Refuses the command if a read in this transaction has failed, and so has found nothing.
+void require_intact(const ReadTxn& txn);
 
 // The calls are initiated in functions of their own, because GCC 12 cannot compile their lambdas in co_await expressions.
 asio::awaitable<Result<Bytes>> async_receive(AsioStream& client, std::size_t bytes_max);

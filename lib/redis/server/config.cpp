@@ -1,6 +1,7 @@
 // CONFIG. Some settings belong to the whole cluster (settings.hpp), and the others to this member (member_settings.hpp).
 #include <algorithm>
 
+#include "flotilla/detail/host.hpp"
 #include "redis/resp/text.hpp"
 #include "redis/server/handlers.hpp"
 
@@ -20,9 +21,10 @@ std::map<std::string, std::string> matching(std::map<std::string, std::string> a
 void write_settings(const Server& server, std::span<const std::string_view> patterns, bool of_cluster, Writer& out) {
   std::map<std::string, std::string> all;
   if (of_cluster) {
-    const ReadResult txn = server.db.read();
+    const ReadResult txn = detail::Host(server.db).read();
     if (!txn) refuse(text_of(txn.error()));
     all = Settings(txn->table(meta_table)).all();
+    require_intact(*txn);
   }
   all.merge(server.settings.all());
   all = matching(std::move(all), patterns);

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/host.hpp"
 #include "flotilla/detail/thread.hpp"
 #include "redis/resp/text.hpp"
 #include "redis/server/handlers.hpp"
@@ -69,7 +70,7 @@ std::string replication(const Status& status) {
 asio::awaitable<void> handlers::info(Session& session, const Words& words) {
   co_await session.subscriber.catch_up(session.server->tracking.feed());
   const Status status = session.server->db.status();
-  const ReadResult txn = session.server->db.read();
+  const ReadResult txn = detail::Host(session.server->db).read();
   std::string text;
   const auto section = [&](std::string_view title, const std::string& lines, bool by_default = true) {
     const bool all =

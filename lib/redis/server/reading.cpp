@@ -54,7 +54,7 @@ struct LongRead {
   std::atomic<bool> is_done = false;
 
   Result<LongReply> run(DB& db, const std::weak_ptr<void>& wanted) const {
-    const ReadResult txn = db.read();
+    const ReadResult txn = detail::Host(db).read();
     if (!txn) return fail(txn.error());
     Space space(*txn, database);
     space.ration([&] { return !wanted.expired(); });

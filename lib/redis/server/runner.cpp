@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/host.hpp"
 #include "redis/server/reading.hpp"
 #include "redis/table/catalogue.hpp"
 #include "redis/table/scripts.hpp"
@@ -67,7 +68,7 @@ asio::awaitable<void> Runner::run_reads(std::size_t first, std::size_t last, boo
     bool met_due = false;
     bool yields = false;
     bool is_long = false;
-    if (const ReadResult txn = server_.db.read(); !txn) {
+    if (const ReadResult txn = detail::Host(server_.db).read(); !txn) {
       connection_.refuse(text_of(txn.error()));
       ++next;
     } else {

@@ -3,7 +3,9 @@
 #include <cstdlib>
 #include <utility>
 
+#include "flotilla/detail/host.hpp"
 #include "redis/resp/text.hpp"
+#include "redis/server/calls.hpp"
 #include "redis/table/scripts.hpp"
 #include "redis/table/session_commands.hpp"
 
@@ -65,9 +67,11 @@ std::optional<std::string> Server::rules_of(std::string_view user) const {
   if (user == default_user)
     return "on " + User::without_password(options.password.empty() ? "nopass" : '>' + options.password) +
            " ~* &* +@all";
-  const ReadResult txn = db.read();
+  const ReadResult txn = detail::Host(db).read();
   if (!txn) refuse("TRYAGAIN " + txn.error().message());
-  return std::optional<std::string>(txn->table(users_table).get(user));
+  const auto rules = txn->table(users_table).get(user);
+  require_intact(*txn);
+  return std::optional<std::string>(rules);
 }
 
 const CommandInfo* Server::other_command(std::string_view name) const {
@@ -87,7 +91,7 @@ bool Server::may_write(const Words& words) const {
   if (command == nullptr) return find_session_command(words[0]) == nullptr;
   // The manual of Redis counts PFCOUNT among the commands that a pause holds back.
   if (command->entry != scripts_entry) return command->kind >= Command::writes || command->name == "pfcount";
-  const ReadResult txn = db.read();
+  const ReadResult txn = detail::Host(db).read();
   return !txn || script_may_write(*txn, words);
 }
 

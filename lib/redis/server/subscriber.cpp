@@ -1,5 +1,6 @@
 // SUBSCRIBE and its relatives, and how messages reach the client.
 #include "redis/server/subscriber.hpp"
+#include "flotilla/detail/host.hpp"
 
 #include "redis/resp/text.hpp"
 #include "redis/server/handlers.hpp"
@@ -15,7 +16,7 @@ Channel::Kind kind_of_subscription(std::string_view name) {
 }
 
 Index newest_index(DB& db) {
-  const ReadResult txn = db.read();
+  const ReadResult txn = detail::Host(db).read();
   if (!txn) refuse(text_of(txn.error()));
   return txn->index();
 }
@@ -42,7 +43,8 @@ void Subscriber::deliver_messages() {
 /// Waits until the feed has passed on everything that this member has applied. A new subscription tells when that is,
 /// because the feed's thread makes its first call after all calls that were due before.
 asio::awaitable<bool> Subscriber::catch_up(const LazyFeed& feed) {
-  if (const ReadResult txn = server_.db.read(); !txn || !feed.is_behind(txn->index())) co_return txn.has_value();
+  if (const ReadResult txn = detail::Host(server_.db).read(); !txn || !feed.is_behind(txn->index()))
+    co_return txn.has_value();
   const auto reached = std::make_shared<std::atomic<bool>>(false);
   Subscribe nothing;
   nothing.topic = "redis:nothing";

@@ -1,5 +1,6 @@
 // MULTI, EXEC, WATCH.
 #include "redis/server/transaction.hpp"
+#include "flotilla/detail/host.hpp"
 
 #include <algorithm>
 
@@ -22,7 +23,7 @@ constexpr std::uint64_t rights_steps_max = 128'000'000;
 /// Returns the keys of WATCH that have expired by this member's clock, which may be ahead.
 std::vector<Watched> due_keys(DB& db, unsigned database, const Words& words) {
   std::vector<Watched> due;
-  const ReadResult txn = db.read();
+  const ReadResult txn = detail::Host(db).read();
   if (!txn) return due;
   Space space(*txn, database);
   for (const std::string_view key : std::span(words).subspan(1)) {
@@ -207,7 +208,7 @@ asio::awaitable<void> handlers::watch(Session& session, const Words& words) {
     const Entry entry(session.runner.database(), due);
     [[maybe_unused]] const Result<Bytes> settled = co_await session.runner.run_entry(entry, removing_entry);
   }
-  const ReadResult txn = session.server->db.read();
+  const ReadResult txn = detail::Host(session.server->db).read();
   if (!reached || !txn) {
     session.connection.refuse(text_of(reached ? txn.error() : reached.error()));
     co_return;
@@ -216,6 +217,7 @@ asio::awaitable<void> handlers::watch(Session& session, const Words& words) {
   Space space(*txn, session.runner.database());
   for (std::size_t i = 1; i < words.size(); ++i)
     session.transaction.watch(session.runner.database(), words[i], space.last_change(words[i]));
+  require_intact(*txn);
   session.connection.status("OK");
 }
 

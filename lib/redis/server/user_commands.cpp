@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "flotilla/detail/hex.hpp"
+#include "flotilla/detail/host.hpp"
 #include "redis/resp/text.hpp"
 #include "redis/server/handlers.hpp"
 #include "redis/table/catalogue.hpp"
@@ -54,7 +55,7 @@ std::string checked_rule(const Server& server, std::string_view rule) {
 }
 
 void list_users(const Server& server, bool with_rules, Writer& out) {
-  const ReadResult txn = server.db.read();
+  const ReadResult txn = detail::Host(server.db).read();
   if (!txn) refuse(text_of(txn.error()));
   const Table users = txn->table(users_table);
   const auto write = [&](std::string_view name, std::string_view rules) {
@@ -63,6 +64,7 @@ void list_users(const Server& server, bool with_rules, Writer& out) {
   out.array(1 + users.size());
   write(default_user, *server.rules_of(default_user));
   for (auto [name, row] : users.all()) write(name, row.substr(User::origin_of(row).size()));
+  require_intact(*txn);
 }
 
 void describe_users(const Server& server, const std::string& what, const Words& words, Writer& out) {

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/host.hpp"
 #include "redis/resp/text.hpp"
 #include "redis/table/entry.hpp"
 
@@ -211,9 +212,10 @@ void Tracking::invalidate_all() {
 
 bool Tracking::keep_readable(const UserId& user, std::vector<std::string_view>& keys, Matcher& matcher) const {
   if (keys.empty() || user.name.empty()) return true;
-  const ReadResult txn = db_.read();
+  const ReadResult txn = detail::Host(db_).read();
   if (!txn) return false;
   const User rights = user.rights(txn->table(users_table).get(user.name));
+  if (txn->error()) return false;
   bool decided = true;
   std::erase_if(keys, [&](std::string_view key) {
     const std::optional<bool> allowed = rights.may_read(key, matcher);

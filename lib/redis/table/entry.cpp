@@ -4,6 +4,7 @@
 #include <chrono>
 #include <stdexcept>
 
+#include "flotilla/detail/host.hpp"
 #include "redis/resp/text.hpp"
 
 namespace flotilla::redis {
@@ -176,7 +177,7 @@ Result<Bytes> whole_replies(DB& db, Bytes result) {
   const auto unreadable = [](const Error& error) {
     return tl::unexpected(Error(Errc::already_applied, "its large result cannot be read: " + error.message(), error));
   };
-  const ReadResult txn = db.read();
+  const ReadResult txn = detail::Host(db).read();
   if (!txn) return unreadable(txn.error());
   Bytes whole;
   const Table kept = txn->table(replies_table);

@@ -86,7 +86,7 @@ std::string json(const state::Content& content) {
   const auto table = [](const state::Content::Table& one) {
     return object({{"name", json_text(one.name)}, {"kind", json_text(name_of(one.kind))}, {"pairs", json(one.pairs)}});
   };
-  const auto pages = [](const state::Content::Pages& some) {
+  const auto pages = [](const state::PageCounts& some) {
     return object({{"bytes", json(std::uint64_t{some.bytes})}, {"used", json(some.used)}, {"free", json(some.free)}});
   };
   return object({{"index", json(content.applied.index.value)},

@@ -4,6 +4,7 @@
 #include "cli/offline/archive.hpp"
 #include "cli/offline/backup_cluster.hpp"
 #include "cli/offline/named_archive.hpp"
+#include "convert/earlier_content.hpp"
 #include "state/copies/backup.hpp"
 
 namespace flotilla::cli {
@@ -46,7 +47,7 @@ int run_verify(VerifyWords& words) {
   if (!input) return refused(input.error());
   const auto backup = read_backup_of(words.cluster_id, path);
   if (!backup) return refused(backup.error());
-  const auto content = state::verify_backup(files, path, *backup, ReadProgress(backup->bytes));
+  const auto content = convert::verify_any_backup(files, path, *backup, ReadProgress(backup->bytes));
   if (!content) return refused(content.error());
   if (words.json) {
     print(stdout, object({{"file", json_text(path.string())},

@@ -8,7 +8,6 @@
 #include "client/protocol.hpp"
 #include "db/db_impl.hpp"
 #include "db/tokens/client_permissions.hpp"
-#include "engine/lmdb/read_ahead.hpp"
 
 namespace flotilla::db {
 namespace {
@@ -81,7 +80,6 @@ class ClientFeed::Content {
         continue;
       }
       const auto [key, value] = **at_;
-      state::read_ahead(value);
       frame_.add({position_.index, LogTime(), Write::Operation::put, tables_[table_ - 1], key, value});
       ++*at_;
       if (frame_.bytes() < frame_bytes && turn.is_over()) return std::nullopt;

@@ -20,7 +20,6 @@
 #include "db/clients/client_relay.hpp"
 #include "db/db_impl.hpp"
 #include "db/tokens/client_permissions.hpp"
-#include "engine/lmdb/read_ahead.hpp"
 #include "flotilla/detail/catalog_view.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/model/consumers.hpp"
@@ -84,7 +83,6 @@ class PageReader {
     page_.more =
         page_.rows.size() == rows_.count_max || (bytes_ + value.size() > page_bytes_max && !page_.rows.empty());
     if (page_.more) return false;
-    state::read_ahead(value);
     bytes_ += key.size() + value.size();
     page_.rows.emplace_back(key, value);
     return true;

@@ -30,12 +30,15 @@ void answer_and_finish(const std::shared_ptr<Stream>& stream, Bytes answer) {
   });
 }
 
-std::string answer_to_probe(std::string_view request) {
+std::string answer_to_probe(std::string_view request, unsigned converted) {
   const bool is_head = request.starts_with("HEAD ");
   const std::string_view target = request.substr(request.find(' ') + 1);
   const bool is_alive =
       (is_head || request.starts_with("GET ")) && (target.starts_with("/healthz ") || target.starts_with("/healthz?"));
-  const std::string body = fmt::format("{}\n", is_alive ? "ok" : still_opening);
+  const std::string body = is_alive ? "ok\n"
+                           : converted < 100
+                               ? fmt::format("this member is converting its database, and has done {} %\n", converted)
+                               : fmt::format("{}\n", still_opening);
   return fmt::format(
       "HTTP/1.1 {}\r\nContent-Type: text/plain\r\nCache-Control: no-store\r\nConnection: close\r\n"
       "{}Content-Length: {}\r\n\r\n{}",
@@ -44,13 +47,13 @@ std::string answer_to_probe(std::string_view request) {
       is_alive ? "" : "Flotilla-Error: no_leader\r\n", body.size(), is_head ? "" : body);
 }
 
-void read_probe(const std::shared_ptr<Stream>& stream, std::string begun) {
-  stream->async_read(request_line_bytes_max, [stream, begun = std::move(begun)](const Result<Bytes>& bytes) {
+void read_probe(const std::shared_ptr<Stream>& stream, const ConversionProgress& progress, std::string begun) {
+  stream->async_read(request_line_bytes_max, [stream, progress, begun = std::move(begun)](const Result<Bytes>& bytes) {
     if (!bytes || bytes->empty()) return;
     std::string request = begun + *bytes;
     if (request.find('\n') == std::string::npos && request.size() < request_line_bytes_max)
-      return read_probe(stream, std::move(request));
-    answer_and_finish(stream, answer_to_probe(request));
+      return read_probe(stream, progress, std::move(request));
+    answer_and_finish(stream, answer_to_probe(request, progress ? progress->load() : 100));
   });
 }
 
@@ -126,14 +129,17 @@ struct ProbePort {
 
 }  // namespace
 
-std::shared_ptr<void> answer_probes(StreamMux& port) {
-  const auto serve = [](Stream stream) { read_probe(std::make_shared<Stream>(std::move(stream)), {}); };
+std::shared_ptr<void> answer_probes(StreamMux& port, const ConversionProgress& progress) {
+  const auto serve = [progress](Stream stream) {
+    read_probe(std::make_shared<Stream>(std::move(stream)), progress, {});
+  };
   // These are the first letters of the HTTP methods.
   if (!port.peeked_service("CDGHOPT", serve, Admit::anyone)) return nullptr;
   return {&port, [](StreamMux* served) { served->remove_service('G'); }};
 }
 
-std::shared_ptr<void> listen_for_probes(const Options& options, std::shared_ptr<net::SecretFile> secrets) {
+std::shared_ptr<void> listen_for_probes(const Options& options, std::shared_ptr<net::SecretFile> secrets,
+                                        const ConversionProgress& progress) {
   if (options.listen.empty() || options.listen.ends_with(":0")) return nullptr;  // no probe could know the port
   // This temporary port logs nothing, because the member's own port will report any problem with a caller.
   const auto port = net::Port::start(
@@ -145,7 +151,7 @@ std::shared_ptr<void> listen_for_probes(const Options& options, std::shared_ptr<
        .log_sink = [](LogLevel, std::string_view) {}},
       [](const Error&) {}, std::move(secrets));
   auto opened = std::make_shared<ProbePort>(ProbePort{net::make_stream_mux(port, true, false)});
-  opened->probes = answer_probes(opened->mux);
+  opened->probes = answer_probes(opened->mux, progress);
   for (Tag tag = 0; tag < net::application_tags_begin; ++tag) {
     if (!opened->mux.service(tag, refuse_as_closed)) return nullptr;
   }

@@ -14,13 +14,17 @@
 
 namespace flotilla::db {
 
+/// How many percent of a conversion are done. It is 100 while there is none. Thread: any.
+using ConversionProgress = std::shared_ptr<std::atomic<unsigned>>;
+
 /// Answers `GET /healthz` with 200, and all other HTTP requests with 503, until the result is destroyed. `port` must
 /// outlive the result.
-[[nodiscard]] std::shared_ptr<void> answer_probes(StreamMux& port);
+[[nodiscard]] std::shared_ptr<void> answer_probes(StreamMux& port, const ConversionProgress& progress = nullptr);
 
 /// Listens at Options::listen, and answers probes there, until the result is destroyed. Members and clients get the
 /// error of a closed port. Returns nullptr if it cannot listen; the member reports that when it tries.
-[[nodiscard]] std::shared_ptr<void> listen_for_probes(const Options& options, std::shared_ptr<net::SecretFile> secrets);
+[[nodiscard]] std::shared_ptr<void> listen_for_probes(const Options& options, std::shared_ptr<net::SecretFile> secrets,
+                                                      const ConversionProgress& progress);
 
 /// Polls Options::cancel_open until DB::open() returns. Thread: any.
 class Cancellation {

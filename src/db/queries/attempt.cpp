@@ -189,7 +189,10 @@ Result<void> Attempt::run(const std::function<Result<Bytes>()>& function, const 
   };
   scope.emplace(parts.txn, parts.caller.name(), must_stop, true);
   scope->before_read = [&parts](std::string_view table, auto key) { parts.check_late_read(table, key); };
-  parts.ending = ending_of(function);
+  parts.ending = ending_of([&] {
+    const ThrowingReads throwing(ReadTxnState::of(parts.txn));
+    return function();
+  });
   if (parts.refusal && parts.ending)
     parts.ending = ending_of([&parts]() -> Result<Bytes> { std::rethrow_exception(parts.refusal); });
   state::ReadSet reads = scope->take_reads();

@@ -185,6 +185,7 @@ Result<Queries::Answer> Queries::run_in_scope(const ReadTxn& txn, const Call& ca
 
 Result<Bytes> Queries::invoke(const ReadTxn& txn, const Call& call) const {
   Result<Bytes> result;
+  const detail::ThrowingReads throwing(detail::ReadTxnState::of(txn));
   const auto thrown = net::thrown_by([&] {
     const std::vector<std::string_view> args(call.args.begin(), call.args.end());
     try {

@@ -70,7 +70,7 @@ FoundHolder holder_of(DB& db, std::string_view token) {
   const auto name = client::name_of_token(token);
   const auto text = client::SignInText::parse(token);
   if (!name && !text) return fail(state::unknown_token());
-  const ReadResult txn = db.read();
+  const ReadResult txn = detail::Host(db).read();
   if (!txn) return fail(txn.error());
   const SharedTime time = detail::agreed_time_of(db);
   FoundHolder found =
@@ -83,7 +83,7 @@ FoundHolder holder_of(DB& db, std::string_view token) {
 Error why_unknown(DB& db, std::string_view token) {
   const auto name = client::name_of_token(token);
   if (!name) return state::unknown_sign_in();
-  const ReadResult txn = db.read();
+  const ReadResult txn = detail::Host(db).read();
   const auto suspended =
       state::decode_token(txn ? txn->table(state::tokens_table).get(state::suspended_key(*name)) : std::nullopt);
   if (!suspended || std::ranges::count(suspended->secrets, detail::sha256(token), &state::TokenSecret::hash) == 0)
@@ -177,7 +177,7 @@ Result<Subscription> model::on_revocation(DB& db, const model::Caller& caller, s
   const auto check =
       std::make_shared<const FeedHandler>([&db = db.pinned(), caller, revoked = std::move(revoked)](const News&) {
         // A member that cannot read cannot verify the token, and so treats it as revoked.
-        const ReadResult txn = db.read();
+        const ReadResult txn = detail::Host(db).read();
         if (!txn || !detail::Callers::token_of(caller, *txn)) revoked();
       });
   const auto follow = [&](std::string_view key, Subscription owned) {

@@ -34,7 +34,9 @@ std::vector<Status::ExpiringToken> find_expiring_tokens(const state::Store& stor
     return true;
   };
   state::buffer::MergedPairs pairs;
-  if (const auto txn = database->read_applied(pairs); !txn || pairs.each(table->second.dbi, {}, add) != 0) return {};
+  if (const auto txn = database->read_applied(pairs);
+      !txn || state::CheckedPairs(pairs, *catalog).each(table->second.dbi, {}, add) != 0)
+    return {};
   std::ranges::sort(found, {}, &Status::ExpiringToken::left);
   found.resize(std::min(found.size(), expiring_tokens_max));
   return found;

@@ -139,7 +139,7 @@ int BufferedTxn::write_pair(MDB_dbi dbi, TableKind kind, const PairWrite& write,
   const bool is_put_of_command = observer != nullptr && kind == TableKind::plain && !write.removes;
   // A put is queued, unless the last get() has already found the value that it replaces.
   if (is_put_of_command && !(was_read && last_get_.value) && bytes <= PutQueue::pair_bytes_max)
-    return queue_put(lookup, value);
+    return queue_put(lookup, value, write.suffix);
   // undo() needs the writes of earlier commands before those of this one.
   if (const int code = command_begin_ && queue_.earlier() > 0 ? apply_queued_puts() : apply_puts_to(dbi); code != 0)
     return code;
@@ -151,11 +151,11 @@ int BufferedTxn::write_pair(MDB_dbi dbi, TableKind kind, const PairWrite& write,
   return 0;
 }
 
-int BufferedTxn::queue_put(const LookupKey& lookup, std::string_view value) {
+int BufferedTxn::queue_put(const LookupKey& lookup, std::string_view value, std::string_view suffix) {
   for (const View::Part& part : pairs_.view().parts) {
     if (part.layer) part.layer->prefetch_slot(lookup);
   }
-  queue_.add(lookup, value);
+  queue_.add(lookup, value, suffix);
   last_get_.lookup.table = 0;
   return queue_.is_full() ? apply_queued_puts() : 0;
 }

@@ -71,7 +71,7 @@ class BufferedTxn final : public BatchTxn {
   bool make_room(std::size_t writes, std::size_t bytes) noexcept;
   int write_pair(MDB_dbi dbi, TableKind kind, const PairWrite& write, WriteObserver* observer);
   int find(const LookupKey& lookup, std::optional<std::string_view>& value);
-  int queue_put(const LookupKey& lookup, std::string_view value);
+  int queue_put(const LookupKey& lookup, std::string_view value, std::string_view suffix);
   int apply_puts_to(MDB_dbi dbi) { return queue_.may_have(dbi) ? apply_queued_puts() : 0; }
   /// Searches LMDB for the old values of the puts whose keys are in no layer, and prefetches the memory that their
   /// writes will need.

@@ -89,15 +89,7 @@ int write_view(DirectTxn& txn, const View& view, std::atomic<double>& progress) 
 }  // namespace
 
 int store_view(MDB_env* env, MDB_dbi reserved, const View& view, std::atomic<double>& progress) {
-  constexpr unsigned refusals_max = 8;
-  int code = MDB_PAGE_FULL;
-  DirectTxn txn(env, reserved);
-  for (unsigned refusals = 0; (code == MDB_PAGE_FULL || code == MDB_TXN_FULL) && refusals < refusals_max; ++refusals) {
-    code = txn.restart();
-    if (code == 0) code = write_view(txn, view, progress);
-    if (code == 0) code = txn.try_commit(refusals);
-  }
-  return code;
+  return DirectTxn(env, reserved).run_and_commit([&](DirectTxn& txn) { return write_view(txn, view, progress); });
 }
 
 }  // namespace flotilla::state::buffer

@@ -37,9 +37,10 @@ class PutQueue {
   std::size_t earlier() const noexcept { return earlier_; }
 
   /// Copies the pair. Requires: it has at most pair_bytes_max, and the queue is not full.
-  void add(LookupKey lookup, std::string_view value) noexcept {
+  void add(LookupKey lookup, std::string_view value, std::string_view suffix) noexcept {
     lookup.sort_key.first = copy(lookup.sort_key.first);
-    puts_[count_++] = {lookup, copy(value)};
+    const char* const joined = copy(value).data();
+    puts_[count_++] = {lookup, {joined, value.size() + copy(suffix).size()}};
     tables_ |= std::uint64_t{1} << lookup.table % 64;
   }
   void begin_command() noexcept {

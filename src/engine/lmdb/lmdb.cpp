@@ -11,6 +11,7 @@
 
 #include "base/assert.hpp"
 #include "base/shortage.hpp"
+#include "engine/lmdb/catalog.hpp"
 #include "engine/lmdb/probe.hpp"
 #include "flotilla/detail/cause.hpp"
 
@@ -44,8 +45,13 @@ Result<MDB_txn*> begin(MDB_env* env, unsigned flags) {
 
 Error error_of(int code, std::string_view doing) {
   FLOTILLA_ASSERT(code != 0);
-  if (code == wrong_row)
-    return {Errc::damaged, fmt::format("{}: a row of the reserved table has a wrong checksum", doing)};
+  if (code == wrong_row || code == wrong_pair) {
+    constexpr auto cause = detail::Cause::wrong_checksum;
+    return {Errc::damaged,
+            fmt::format("{} in {}", detail::row_of(cause).phrase,
+                        code == wrong_row ? fmt::format("table {}", reserved_table) : "a table"),
+            cause};
+  }
   if (code == unknown_build) {
     return {errc_of(code), fmt::format("{}: this build of the library LMDB has other structures than {}. The data is "
                                        "sound. Use an unchanged LMDB 0.9",

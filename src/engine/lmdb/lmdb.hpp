@@ -29,6 +29,7 @@ inline constexpr int tested_patch_max = 36;
 // Codes of our own, beside those of LMDB:
 inline constexpr int wrong_row = -1000;      ///< the checksum of a row is wrong (rows.hpp)
 inline constexpr int unknown_build = -1001;  ///< LMDB's structures are not those of its version
+inline constexpr int wrong_pair = -1002;     ///< a pair has changed since it was stored (checked_pairs.hpp)
 
 /// LMDB's own table, which has a record for each other one.
 inline constexpr MDB_dbi main_table = 1;

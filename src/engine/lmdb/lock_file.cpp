@@ -34,6 +34,7 @@ Result<void> make_lock_file(const std::filesystem::path& path, unsigned slots) {
   // Always on the real file system, like LMDB itself: a start does not need what an earlier run left in this file.
   const auto file = files::open_or_create(files::posix_file_system(), path);
   if (!file) return fail(file.error());
+  files::forbid_copy_on_write(**file);
   return (*file)->allocate(head_bytes + slots * slot_bytes);
 }
 

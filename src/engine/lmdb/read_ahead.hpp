@@ -15,10 +15,11 @@ namespace flotilla::state {
 
 /// One request loads no more than the disk's read-ahead size, which is usually this.
 inline constexpr std::size_t read_ahead_bytes = 128u << 10;
+/// A shorter value is not worth a system call.
+inline constexpr std::size_t read_ahead_bytes_min = read_ahead_bytes / 4;
 
 /// Loads a large value of the map with few requests.
-inline void read_ahead(std::string_view value) noexcept {
-  if (value.size() < read_ahead_bytes / 4) return;
+[[gnu::noinline]] inline void read_ahead(std::string_view value) noexcept {
   static const auto page_bytes = static_cast<std::uintptr_t>(::sysconf(_SC_PAGESIZE));
   const char* const end = value.data() + value.size();
   const char* at = value.data() - reinterpret_cast<std::uintptr_t>(value.data()) % page_bytes;

@@ -1,6 +1,7 @@
 #include "engine/lmdb/writes.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdint>
 #include <new>
@@ -16,6 +17,30 @@ namespace flotilla::state {
 
 using lmdb::to_val;
 using lmdb::to_view;
+
+namespace {
+
+/// Stores the value of a write, followed by its suffix. `flags` is 0, MDB_CURRENT, MDB_APPEND or MDB_APPENDDUP.
+int put_joined(MDB_cursor* cursor, const PairWrite& write, unsigned flags) {
+  MDB_val key = to_val(write.key);
+  MDB_val value = to_val(*write.value);
+  if (write.suffix.empty()) return mdb_cursor_put(cursor, &key, &value, flags);
+  const auto join = [&] {
+    std::ranges::copy(write.suffix, std::ranges::copy(*write.value, static_cast<char*>(value.mv_data)).out);
+  };
+  value.mv_size += write.suffix.size();
+  // With MDB_RESERVE, LMDB searches for the key again, which takes longer than a second copy of a short value.
+  if (std::array<char, 1024> joined; value.mv_size <= joined.size()) {
+    value.mv_data = joined.data();
+    join();
+    return mdb_cursor_put(cursor, &key, &value, flags);
+  }
+  const int code = mdb_cursor_put(cursor, &key, &value, (flags & ~unsigned{MDB_CURRENT}) | MDB_RESERVE);
+  if (code == 0) join();
+  return code;
+}
+
+}  // namespace
 
 /// A cursor at the position of one write. It is closed afterwards, unless its path is known to be still right.
 class TableWriter::Position {
@@ -45,13 +70,7 @@ class TableWriter::Position {
     if (write_.removes && !exists_) return MDB_NOTFOUND;
     if (!write_.removes && exists_ && table_.duplicates_) return 0;
     if (write_.removes) return mdb_cursor_del(cursor_.get(), write_.value ? 0 : MDB_NODUPDATA);
-    MDB_val key = to_val(write_.key);
-    MDB_val value = to_val(*write_.value);
-    if (write_.suffix.empty()) return mdb_cursor_put(cursor_.get(), &key, &value, exists_ ? MDB_CURRENT : 0);
-    value.mv_size += write_.suffix.size();
-    if (const int code = mdb_cursor_put(cursor_.get(), &key, &value, MDB_RESERVE); code != 0) return code;
-    std::ranges::copy(write_.suffix, std::ranges::copy(*write_.value, static_cast<char*>(value.mv_data)).out);
-    return 0;
+    return put_joined(cursor_.get(), write_, exists_ ? MDB_CURRENT : 0);
   }
 
   /// Like write(). If the shape of the tree stays the same, the path of the cursor is still right, and it stays open.
@@ -291,6 +310,19 @@ int TableWriter::write(const Write& wanted, TableCursor& cursor) const {
   } catch (const std::bad_alloc&) {
     return ENOMEM;  // a command must not catch it and go on, because fillers may be left
   }
+}
+
+int create_table(MDB_txn* txn, const std::string& name, TableKind kind, MDB_dbi& dbi) {
+  const int code = TableWriter::create(txn, name, kind, dbi);
+  if (code != 0 || kind == TableKind::plain) return code;
+  MDB_dbi mirror = 0;
+  if (const int made = TableWriter::create(txn, mirror_name(name), kind, mirror); made != 0) return made;
+  FLOTILLA_ASSERT(mirror == mirror_of(dbi));
+  return 0;
+}
+
+int append(MDB_cursor* cursor, const PairWrite& write, bool repeats_key) {
+  return put_joined(cursor, write, repeats_key ? MDB_APPENDDUP : MDB_APPEND);
 }
 
 int use_own_comparison(MDB_txn* txn, MDB_dbi dbi) noexcept {

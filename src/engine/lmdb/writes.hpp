@@ -88,6 +88,13 @@ class TableWriter {
   const NewTable* new_table_ = nullptr;  ///< a put of its name creates it
 };
 
+/// Creates one of the application's tables, and its mirror if it needs one. Returns LMDB's code. Requires: it does not exist.
+[[nodiscard]] int create_table(MDB_txn* txn, const std::string& name, TableKind kind, MDB_dbi& dbi);
+
+/// Adds a pair that sorts after all others of the cursor's table. LMDB then begins a new page instead of splitting one, so this needs
+/// no detour. `repeats_key`: it is one more duplicate of the last key. Returns LMDB's code.
+[[nodiscard]] int append(MDB_cursor* cursor, const PairWrite& write, bool repeats_key);
+
 /// Lets LMDB compare the keys of this table with compare_keys(), which has the order of its own function, and is faster.
 /// Call it right after opening the table. Returns LMDB's code.
 [[nodiscard]] int use_own_comparison(MDB_txn* txn, MDB_dbi dbi) noexcept;

@@ -109,6 +109,18 @@ int DirectTxn::try_commit(unsigned refusals) {
   return pages_.after_commit(try_commit_writes(txn_, reserved_, refusals));
 }
 
+int DirectTxn::run_and_commit(const std::function<int(DirectTxn&)>& write) {
+  constexpr unsigned refusals_max = 8;
+  int code = MDB_PAGE_FULL;
+  for (unsigned refusals = 0; (code == MDB_PAGE_FULL || code == MDB_TXN_FULL) && refusals < refusals_max; ++refusals) {
+    code = restart();
+    if (code == 0) code = write(*this);
+    if (code == 0) code = try_commit(refusals);
+  }
+  end();
+  return code;
+}
+
 Result<bool> DirectTxn::commit(unsigned refusals) {
   return outcome_of_commit(try_commit(refusals));
 }

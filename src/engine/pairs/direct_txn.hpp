@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string_view>
 
@@ -24,6 +25,9 @@ class DirectTxn final : public BatchTxn {
   int repeat(MDB_dbi dbi, TableKind kind, const PairWrite& write, WriteObserver* observer);
   /// Like commit(), but returns LMDB's code, which is MDB_PAGE_FULL if LMDB refuses the commit.
   [[nodiscard]] int try_commit(unsigned refusals);
+  /// Makes a whole transaction. `write` is called again if LMDB refuses the commit, or has had too little room for its pages. Both
+  /// return LMDB's code.
+  [[nodiscard]] int run_and_commit(const std::function<int(DirectTxn&)>& write);
 
   int get(MDB_dbi dbi, std::string_view key, std::string_view& value) override;
   int count(MDB_dbi dbi, std::uint64_t& pairs) override;

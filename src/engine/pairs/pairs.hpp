@@ -12,15 +12,13 @@
 #include <span>
 #include <string_view>
 
+#include "engine/lmdb/catalog.hpp"
 #include "engine/lmdb/lmdb.hpp"
 #include "engine/lmdb/writes.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/txn.hpp"
 
 namespace flotilla::state {
-
-/// One more than the highest handle of a table.
-inline constexpr std::size_t handles_max = tables_max + 3;
 
 /// A cursor must be destroyed before the next write of its transaction.
 class PairCursor {

@@ -165,10 +165,16 @@ void Faults::full(Space::Writer writer, const std::optional<Error>& why) {
   if (!has_stopped()) space_watch_.full(writer, why);
 }
 
-/// If the records of other members do not fit this database, a copy of theirs repairs it.
+/// If this database is damaged, or the records of other members do not fit it, a copy of theirs repairs it.
 void Faults::cannot_apply(const Error& error) {
   const raft::Core& core = driver_.core();
-  if (error != Errc::diverged || !core.configuration().has_other_voters(core.id())) return fail_stop(error);
+  const bool has_peers = core.configuration().has_other_voters(core.id());
+  if (const auto damage = context_.data_dir.store().disk().damage(); damage && error == Errc::diverged) {
+    if (!has_peers) return fail_stop(datadir::damaged_alone(*damage, "no command can run on it"));
+    if (!has_stopped()) healing_.replace_damaged(*damage);
+    return;
+  }
+  if (error != Errc::diverged || !has_peers) return fail_stop(error);
   if (!has_stopped() && !healing_.reason()) healing_.begin(error, parts_.applying.confirming().voter().agreed(), true);
 }
 

@@ -5,7 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "base/advice.hpp"
 #include "base/log_sink.hpp"
 #include "datadir/plan.hpp"
 #include "state/txn/verification.hpp"
@@ -54,12 +53,11 @@ void Healing::replace_damaged(const Error& damage) {
   FLOTILLA_ASSERT_ON(parts_.loop);
   if (reason_) return;
   const raft::Core& core = parts_.driver.core();
-  const std::string what = datadir::damaged_database(damage);
-  if (core.configuration().has_other_voters(core.id())) return begin(Error(Errc::diverged, what), {});
-  if (damage_) return;
-  damage_ = Error(Errc::damaged, fmt::format("{}, and no other voter can repair it. It still serves its data, but no "
-                                             "other member can receive it. See {}",
-                                             what, damage_page));
+  const bool has_peers = core.configuration().has_other_voters(core.id());
+  if (damage_ && !has_peers) return;
+  parts_.store.disk().record_damage(damage);  // a reader leaves the marker to the member
+  if (has_peers) return begin(Error(Errc::diverged, datadir::damaged_database(damage), damage), {});
+  damage_ = datadir::damaged_alone(damage, "no other member can receive it");
   log_line(options_.log_sink, LogLevel::error, "{}", damage_->message());
   parts_.compaction.abort(*damage_);  // the next start would not verify the copy
 }

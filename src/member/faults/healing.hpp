@@ -40,6 +40,9 @@ class Healing {
   /// Fences this member because of `why`: diverged or unknown_command. The copy has to include `at_least`.
   /// If a majority has `outvoted` its data, a restart does not end the fence.
   void begin(const Error& why, Index at_least, bool outvoted = false);
+  /// Begins healing because the database is damaged, if there is another voter. If all voters are damaged, none serves
+  /// any more, because a later repair could undo the commands that it has acknowledged.
+  void replace_damaged(const Error& damage);
   /// Fences this member if it is damaged or differs from a majority. While it is fenced, asks for a copy and installs it.
   void tick();
   /// A snapshot that ends at this entry was installed. If this member was fenced, it serves again.
@@ -54,9 +57,6 @@ class Healing {
   void stop() { verification_.reset(); }
 
  private:
-  /// Begins healing because the database is damaged, if there is another voter. If all voters are damaged, none serves
-  /// any more, because a command that reads a wrong value would spread it.
-  void replace_damaged(const Error& damage);
   /// Verifies the checksums after this member has differed from others, because a damaged value may be the cause.
   void verify_after_difference();
   void replace_database();

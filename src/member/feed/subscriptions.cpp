@@ -293,6 +293,7 @@ void Subscriptions::show(Subscriber& subscriber) {
   }
   if (view) subscriber.position = view->index();
   const FeedPosition position{cluster_id_(), subscriber.position, view ? view->digest() : 0};
+  view = detail::for_application(std::move(view));
   const bool told = view && subscriber.tell({.position = position, .view = &*view, .events = {}}, log_sink_);
   subscriber.needs_view = !told;
   if (told || subscriber.ended()) return;

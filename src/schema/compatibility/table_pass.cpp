@@ -93,9 +93,10 @@ std::uint64_t TablePass::stored_sum(const StoredIndex& index) const {
     return sum;
   }
   detail::ReadTxnState& state = detail::ReadTxnState::of(txn_);
-  const std::string key = table_key(name);
-  const auto bytes = state.get(state.database().environment().reserved(), key);
-  return sum + decode_table(StoredRow{key, bytes.value_or("")}.value()).value_or(TableRow()).checksum;
+  std::string_view row;
+  const int code = state.rows().get(table_key(name), row);
+  if (code != 0 && code != MDB_NOTFOUND) state.fault(code, "read the checksum of an index");
+  return sum + decode_table(row).value_or(TableRow()).checksum;
 }
 
 bool TablePass::may_differ(const StoredIndex& index) const {

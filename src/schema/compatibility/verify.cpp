@@ -106,7 +106,7 @@ class IndexCheck {
 
 Result<std::shared_ptr<const StoredSchema>> exact_schema(const ReadTxn& txn) {
   detail::ReadTxnState& state = detail::ReadTxnState::of(txn);
-  return read_schema(Rows(state.pairs(), state.database().environment().reserved()));
+  return read_schema(state.rows());
 }
 
 Difference first_difference(const ReadTxn& txn, const std::string& name, const StoredTable& table,

@@ -24,7 +24,6 @@
 #include "flotilla/selection.hpp"
 #include "raft/configuration.hpp"
 #include "state/access/suspension.hpp"
-#include "state/copies/content.hpp"
 #include "state/earlier/rules.hpp"
 #include "state/earlier/sessions.hpp"
 #include "state/rows/caveats.hpp"
@@ -216,16 +215,11 @@ Result<void> Batch::apply_session(const raft::Entry& entry) {
   if (!payload) return fail(Errc::stopped, fmt::format("session entry {} is malformed", entry.index.value));
   answer({payload->session, 0}, entry, parts_.sessions.open(*payload));
   record(EffectOp::Kind::session, {}, entry.payload.view());
-  return earlier::has_recorded(payload->shapes) ? Result<void>() : upgrade_format(entry);
-}
-
-/// Does nothing if the database has the newest format.
-Result<void> Batch::upgrade_format(const raft::Entry& entry) {
-  // The entry has the random number of its session.
-  const std::string_view payload = entry.payload.view();
+  // Callers must not know the seed, and the entry has the random number of its session.
+  const std::string_view bytes = entry.payload.view();
   const int code =
-      parts_.requests.create_index(rows(), {.seed = XXH3_64bits_withSeed(payload.data(), payload.size(), entry.time)});
-  return code == 0 ? Result<void>() : fail(lmdb::error_of(code, "upgrade the format"));
+      parts_.requests.create_index(rows(), {.seed = XXH3_64bits_withSeed(bytes.data(), bytes.size(), entry.time)});
+  return code == 0 ? Result<void>() : fail(lmdb::error_of(code, "create the request index"));
 }
 
 /// The members act on a decision as soon as it is committed. The row is for those that start later, or get a snapshot.
@@ -397,13 +391,13 @@ BatchStep Batch::finish(const raft::Entry& entry, Ending ending) {
 /// Removes the row of the timer whose command runs next, even if the command then fails. Returns LMDB's code;
 /// MDB_NOTFOUND if there is no such timer.
 int Batch::end_timer(std::string_view id) {
-  StoredRow row;
+  std::string_view call;
   const std::string key = timer_key(id);
-  const int code = rows().get_stored(key, row);
+  const int code = rows().get(key, call);
   if (code != 0) return code;
   // If the leader has diverged, its command and arguments must not spread.
-  if (row.value() != parts_.command.content && row.is_intact()) {
-    own_timer_ = encode_timer(id, row.value());
+  if (call != parts_.command.content) {
+    own_timer_ = encode_timer(id, call);
     auto own = decode_command(own_timer_.view());
     if (!own || own->name != parts_.command.name) return MDB_NOTFOUND;
     parts_.command.args = std::move(own->args);
@@ -613,9 +607,6 @@ Result<void> Batch::write_records() {
 
 Result<BatchStep> Batch::commit() {
   if (auto written = write_rows(); !written) return fail(written.error());
-  if (parts_.requests.take_damage()) {
-    parts_.database.environment().record_damage(check_checksums({reserved_table}).error());
-  }
   if (state_.failed_step()) parts_.deferred_work.failed_step = state_.failed_step().value;  // before readers see it
   if (auto written = write_records(); !written) return fail(written.error());
   const bool is_announced = state_.readers_need_catalog();

@@ -130,7 +130,6 @@ class Batch {
   Result<BatchStep> run_entry(const raft::Entry& entry);
   Result<void> apply_configuration(const raft::Entry& entry);
   Result<void> apply_session(const raft::Entry& entry);
-  Result<void> upgrade_format(const raft::Entry& entry);
   void apply_decision(const raft::Entry& entry);
   bool has_crashed_members(const CommandPayload& call) const;
   bool is_suspended(const CommandPayload& call) const;

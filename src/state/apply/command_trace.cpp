@@ -81,6 +81,7 @@ Result<std::shared_ptr<CommandTrace>> CommandTrace::open(files::FileSystem& file
   static_assert(sizeof(Slots) == trace_bytes && sizeof(Slot::name) == traced_name_bytes);
   const auto file = files::open_or_create(files, path);
   if (!file) return fail(file.error());
+  files::forbid_copy_on_write(**file);
   std::string bytes;
   Encoder out(bytes);
   out.raw(trace_magic).u32(trace_version).u32(unfinished ? unfinished->runs : 0);

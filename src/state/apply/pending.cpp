@@ -90,6 +90,9 @@ Result<void> StateMachine::drop_pending(Database& database) {
     fault_.emplace(Errc::damaged, "a session row is malformed");
   } else if (code != 0) {
     fault_ = lmdb::error_of(code, "read the sessions");
+  } else if (!is_intact) {
+    database.environment().record_damage(lmdb::error_of(lmdb::wrong_row, "read the sessions"));
+    fault_.emplace(Errc::diverged, "a session row is damaged");
   }
   sessions_ = std::move(sessions);
   return fault_ ? Result<void>(fail(*fault_)) : Result<void>();

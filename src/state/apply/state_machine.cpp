@@ -11,6 +11,7 @@
 #include "commands/command_label.hpp"
 #include "engine/lmdb/lmdb.hpp"
 #include "engine/lmdb/space.hpp"
+#include "flotilla/detail/cause.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -104,7 +105,10 @@ Result<std::vector<Outcome>> StateMachine::apply(Database& database, std::span<c
   if (!done && !can_run_again(done.error())) {
     // The records were made from other data than this member has, so only a snapshot can help.
     const bool has_other_data = !runs_commands && manner.records.empty() && !redoes_ && done.error() == Errc::damaged;
-    fault_ = has_other_data ? Error(Errc::diverged, done.error().message()) : done.error();
+    // The same holds if a pair is damaged. The batch has left no vote and no result.
+    const bool met_damage = detail::cause_of(done.error()).has(detail::Cause::wrong_checksum);
+    if (met_damage) database.environment().record_damage(done.error());
+    fault_ = has_other_data || met_damage ? Error(Errc::diverged, done.error().message(), done.error()) : done.error();
     return fail(*fault_);
   }
   fault_.reset();

@@ -96,7 +96,7 @@ Result<void> check_same_meaning(const detail::FailedTimer& failed, const Program
 Result<void> start_again(WriteTxn& txn, detail::WriteTxnState& state, std::string_view listed_revision,
                          const detail::FailedTimer& failed) {
   std::uint64_t revision = 0;
-  if (const int code = read_failed_timers_revision(Rows(state.pairs(), state.reserved()), revision); code != 0)
+  if (const int code = read_failed_timers_revision(state.rows(), revision); code != 0)
     state.fault(code, "read the revision of the failed timers");
   if (listed_revision != std::to_string(revision))
     return fail(Errc::command_failed,
@@ -126,8 +126,7 @@ detail::FailedTimerPage failed_timer_page(const ReadTxn& txn, std::string_view c
   detail::ReadTxnState& state = detail::ReadTxnState::of(txn);
   if (state.query() != nullptr) state.query()->read_unreported();
   detail::FailedTimerPage page;
-  const int code =
-      list_failed_timers(Rows(state.pairs(), state.database().environment().reserved()), command, after, page);
+  const int code = list_failed_timers(state.rows(), command, after, page);
   if (code != 0) state.fault(code, "list the failed timers");
   return page;
 }

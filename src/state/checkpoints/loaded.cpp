@@ -1,6 +1,7 @@
 #include "state/checkpoints/loaded.hpp"
 
 #include <atomic>
+#include <map>
 #include <string_view>
 #include <utility>
 
@@ -56,32 +57,49 @@ Result<MDB_dbi> open_reserved(MDB_txn* txn, bool& made) {
   return dbi;
 }
 
+Result<MDB_dbi> open_table(MDB_txn* txn, const std::string& name, TableKind recorded) {
+  MDB_dbi dbi = 0;
+  unsigned flags = 0;
+  // Without flags, LMDB opens a table with those that it was created with.
+  int code = mdb_dbi_open(txn, name.c_str(), 0, &dbi);
+  if (code == 0) code = use_own_comparison(txn, dbi);
+  if (code == 0) code = mdb_dbi_flags(txn, dbi, &flags);
+  if (code == MDB_NOTFOUND) return fail(Errc::damaged, fmt::format("table {} is recorded but missing", name));
+  if (code != 0) return fail(lmdb::error_of(code, fmt::format("open table {}", name)));
+  const auto kind = (flags & MDB_DUPSORT) != 0 ? TableKind::sorted_duplicates : TableKind::plain;
+  if (kind != recorded) return fail(Errc::damaged, fmt::format("table {} is not of its recorded kind", name));
+  return dbi;
+}
+
 Result<Catalog> load_tables(MDB_txn* txn, const Rows& rows) {
-  Catalog catalog;
+  std::map<std::string, TableKind> recorded;
   bool whole = true;
-  int code = rows.each(table_prefix, [&](std::string_view key, std::string_view value) {
-    const auto row = decode_table(value);
+  // A damaged checksum in such a row must not prevent a repair. The rest of the row is compared with LMDB's tables.
+  const int code = rows.each_stored(table_prefix, table_prefix, [&](const StoredRow& stored) {
+    const auto row = decode_table(stored.value());
     whole = row.has_value();
-    if (whole) catalog.emplace(key.substr(table_prefix.size()), TableEntry{0, row->kind, 0});
+    if (whole) recorded.emplace(stored.key.substr(table_prefix.size()), row->kind);
     return whole;
   });
   if (code != 0) return fail(lmdb::error_of(code, "read the table rows"));
   if (!whole) return fail(Errc::damaged, "a table row is malformed");
-  for (auto& [name, entry] : catalog) {
-    unsigned flags = 0;
-    // Without flags, LMDB opens a table with those that it was created with.
-    code = mdb_dbi_open(txn, name.c_str(), 0, &entry.dbi);
-    if (code == 0) code = use_own_comparison(txn, entry.dbi);
-    if (code == 0) code = mdb_dbi_flags(txn, entry.dbi, &flags);
-    if (code == MDB_NOTFOUND) return fail(Errc::damaged, fmt::format("table {} is recorded but missing", name));
-    if (code != 0) return fail(lmdb::error_of(code, fmt::format("open table {}", name)));
-    const auto kind = (flags & MDB_DUPSORT) != 0 ? TableKind::sorted_duplicates : TableKind::plain;
-    if (kind != entry.kind) return fail(Errc::damaged, fmt::format("table {} is not of its recorded kind", name));
+  Catalog catalog;
+  std::size_t mirrors = 0;
+  for (const auto& [name, kind] : recorded) {
+    const auto dbi = open_table(txn, name, kind);
+    if (!dbi) return fail(dbi.error());
+    catalog.add(name, {*dbi, kind});
+    if (kind == TableKind::plain) continue;
+    const auto mirror = open_table(txn, mirror_name(name), kind);
+    if (!mirror) return fail(mirror.error());
+    FLOTILLA_ASSERT(*mirror == mirror_of(*dbi));
+    ++mirrors;
   }
   // If there were an unrecorded table, a command that creates it would find rows on this member only.
   const auto tables = count_tables(txn);
   if (!tables) return fail(tables.error());
-  if (*tables != catalog.size() + 1) return fail(Errc::damaged, "the database has tables that are not recorded");
+  if (*tables != catalog.size() + mirrors + 1)
+    return fail(Errc::damaged, "the database has tables that are not recorded");
   auto schema = read_schema(rows);
   if (!schema) return fail(schema.error());
   catalog.schema = std::move(*schema);

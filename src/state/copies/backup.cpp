@@ -184,7 +184,7 @@ Result<void> read_data(files::File& file, const Backup& backup, const OnRead& pr
 }
 
 Result<Content> verify_backup(files::FileSystem& files, const std::filesystem::path& path, const Backup& backup,
-                              const OnRead& progress) {
+                              const OnRead& progress, const ReadContent& read) {
   const auto file = files.open(path, files::FileSystem::Mode::read);
   if (!file) return fail(file.error());
   const auto hash = hash_of(**file, backup, progress);
@@ -192,8 +192,9 @@ Result<Content> verify_backup(files::FileSystem& files, const std::filesystem::p
   if (*hash != backup.hash) return fail(damaged_backup(path, "its bytes are not those that were written"));
   const auto meta = read_meta_page(**file);
   if (!meta) return fail(damaged_backup(path, meta.error().message()));
-  auto content = read_snapshot(**file, *meta);
-  if (!content && content.error() == Errc::damaged) return fail(damaged_backup(path, content.error().message()));
+  auto content = read(**file, *meta);
+  if (const auto sound = content.and_then(check_snapshot); !sound)
+    return fail(sound.error() == Errc::damaged ? damaged_backup(path, sound.error().message()) : sound.error());
   return content;
 }
 

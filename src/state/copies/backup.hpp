@@ -57,9 +57,11 @@ using OnRead = std::function<void(std::uint64_t bytes)>;
                                      const std::function<Result<void>(std::string_view)>& take);
 
 /// Reads everything. Returns `damaged` unless the data have the hash that the last page says, and every page of the
-/// database is sound (read_content()).
+/// database is sound. `read` is read_unchecked_content(), or a function like it.
+using ReadContent = std::function<Result<Content>(files::File&, const MetaPage&)>;
 [[nodiscard]] Result<Content> verify_backup(files::FileSystem& files, const std::filesystem::path& path,
-                                            const Backup& backup, const OnRead& progress);
+                                            const Backup& backup, const OnRead& progress,
+                                            const ReadContent& read = read_unchecked_content);
 
 /// The error of a backup that cannot be used.
 Error damaged_backup(const std::filesystem::path& path, std::string_view what);

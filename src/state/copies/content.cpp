@@ -1,7 +1,5 @@
 #include "state/copies/content.hpp"
 
-#include <fcntl.h>
-
 #include <algorithm>
 #include <functional>
 #include <map>
@@ -14,8 +12,8 @@
 #include "engine/lmdb/lmdb.hpp"
 #include "engine/lmdb/lock_file.hpp"
 #include "engine/lmdb/page.hpp"
-#include "engine/lmdb/read_ahead.hpp"
 #include "flotilla/detail/cause.hpp"
+#include "state/copies/stored_tree.hpp"
 #include "state/rows/caveats.hpp"
 #include "state/rows/checksums.hpp"
 #include "state/rows/requests.hpp"
@@ -27,398 +25,135 @@
 namespace flotilla::state {
 namespace {
 
-/// A compacted copy begins with transaction 1. If a damaged number were close to the largest one, it would wrap around,
-/// and LMDB would take the older of two transactions for the newer.
-constexpr std::uint64_t txn_id_max = ~std::uint64_t{0} / 2;
-
-/// The purpose of a tree, which determines what its nodes may be.
-enum class Kind : std::uint8_t { free_pages, tables, plain, sorted_duplicates, values };
-
 /// Whether a row of the reserved table is well-formed (see FORMAT.md). Each new kind of row must be added here.
-/// read_applied() checks the rows `format`, `applied`, `configuration`, `versions` and `decided`.
+/// read_applied() checks the rows `applied`, `configuration`, `versions` and `decided`.
 bool is_sound_row(std::string_view key, std::string_view value) {
   if (key.starts_with(session_prefix)) return id_of_key(key, session_prefix) && decode_session_row(value);
   if (key.starts_with(node_prefix)) return id_of_key(key, node_prefix) && decode_node(value);
   if (key.starts_with(table_prefix)) return decode_table(value).has_value();
-  if (key.starts_with(request_prefix)) return decode_request(value).has_value();
   if (key.starts_with(named_prefix)) return key.size() > named_key(0, {}).size() && decode_request(value);
   if (key == request_index_key) return RequestIndex::Head::decode(value).has_value();
-  if (key.starts_with(expiry_prefix)) {
-    return key.size() == expiry_key(0, Index{}).size() && !value.empty() && value.size() <= request_id_bytes_max;
-  }
   if (key.starts_with(caveat_prefix)) return is_sound_caveat(key, value);
   if (key.starts_with(timer_prefix)) return is_sound_timer(key, value);
   if (key.starts_with(schema_prefix)) return decode_stored_table(value).has_value();
   return true;
 }
 
-/// Reads all pages that a transaction reaches, and checks each of them.
-class Walk {
+/// Whether a member can start although this row is damaged, and so repair it or be salvaged.
+bool may_be_damaged(std::string_view key) {
+  return key.starts_with(session_prefix) || key.starts_with(table_prefix) || is_request_row(key) ||
+         key.starts_with(timer_prefix);
+}
+
+/// Checks only the pages of a table, or the rows of the reserved one.
+class StretchReader final : public PairVisitor {
  public:
-  Walk(files::File& file, const MetaPage& meta)
-      : file_(file),
-        meta_(meta),
-        page_bytes_(meta.page_bytes()),
-        node_bytes_max_(((page_bytes_ - page_header_bytes) / 2 & ~std::size_t{1}) - 2),
-        reached_(meta.last_page() + 1) {}
-
-  Result<Content> run(VisitRow visit = {}) {
-    visit_ = std::move(visit);
-    content_.txn_id = meta_.txn_id();
-    const TreeRecord tables = TreeRecord::of(meta_.main_tree());
-    const TreeRecord free_pages = TreeRecord::of(meta_.free_tree());
-    if (content_.txn_id > txn_id_max || tables.flags != 0 || tables.pad != 0 || free_pages.flags != MDB_INTEGERKEY) {
-      return fail(Errc::damaged, "the meta page of data.mdb has numbers or flags that this library never writes");
-    }
-    if (auto done = walk(tables, Kind::tables, "the list of tables"); !done) {
-      return fail(done.error());
-    }
-    if (auto done = walk(free_pages, Kind::free_pages, "the list of free pages"); !done) {
-      return fail(done.error());
-    }
-    content_.pages = Content::Pages{page_bytes_, first_page + pages_, free_};
-    content_.hash = hash_.digest();
-    if (auto done = visit_ ? Result<void>() : read_rows(); !done) return fail(done.error());
-    return std::move(content_);
+  Result<void> table(std::string_view name, TableKind kind, const TreeRecord&) override {
+    is_reserved_ = name == reserved_table;
+    has_mirror = kind != TableKind::plain;
+    return {};
+  }
+  Result<void> pair(std::string_view key, std::string_view stored) override {
+    if (!is_reserved_) return {};
+    has_damaged_row = has_damaged_row || !has_right_checksum(key, stored);
+    if (has_damaged_row || is_sound_row(key, without_checksum(stored))) return {};
+    return fail(Errc::damaged, "a row of the reserved table is malformed");
   }
 
-  Result<void> check(Stretch& stretch) {
-    stretch_ = &stretch;
-    stretch.end.reset();
-    const auto done = stretch.table.empty()
-                          ? walk(TreeRecord::of(meta_.free_tree()), Kind::free_pages, "the list of free pages")
-                          : walk(TreeRecord::of(meta_.main_tree()), Kind::tables, "the list of tables");
-    stretch.bytes = pages_ * page_bytes_;
-    if (!done) return done;
-    return bad_row_ ? fail(*bad_row_) : check_checksums(content_.damaged_tables);
-  }
+  bool has_mirror = false;
+  bool has_damaged_row = false;
 
  private:
-  /// The position of the walk in one tree, and what it has found there so far.
-  struct Place {
-    Kind kind;
-    std::string name;
-    TreeRecord found;
-    std::string last;          ///< the last key, which may be that of a branch page
-    bool separator = false;    ///< `last` is the key of a branch page, so an equal key may follow
-    bool any = false;          ///< `last` is set
-    std::string_view table{};  ///< in a tree of values: their key
-  };
-
-  tl::unexpected<Error> damage(std::uint64_t page, const Place& in, std::string_view what) const {
-    return fail(Errc::damaged, fmt::format("page {} of data.mdb (at byte {}, in {}) is damaged: {}", page,
-                                           page * page_bytes_, in.name, what));
-  }
-
-  Result<void> walk(const TreeRecord& tree, Kind kind, std::string name, const Place* around = nullptr);
-  Result<void> page(std::uint64_t number, unsigned depth, Place& in);
-  Result<void> leaf_node(std::uint64_t number, const PageNode& node, Place& in);
-  Result<std::string> overflow(std::uint64_t number, std::uint64_t bytes, Place& in);
-  Result<void> duplicates(std::uint64_t number, const PageNode& node, Place& in);
-  Result<void> take(std::uint64_t number, std::string_view key, std::string_view value, Place& in);
-  Result<void> take_table(std::uint64_t number, std::string_view name, std::string_view record, Place& in);
-  Result<void> take_free(std::uint64_t number, std::string_view value, Place& in);
-  void take_row(std::uint64_t number, const StoredRow& row, const Place& in);
-  Result<void> read_rows();
-
-  bool is_in_stretch(const Place& in) const {
-    return stretch_ != nullptr && (in.kind == Kind::plain || in.kind == Kind::sorted_duplicates);
-  }
-  /// Whether the stretch has nothing at or below this node. Ends the stretch once it is long enough.
-  bool leaves_out(const std::vector<PageNode>& nodes, std::size_t which, bool leaf) {
-    if (stretch_->end) return true;
-    if (!leaf) return which + 1 < nodes.size() && nodes[which + 1].key <= stretch_->from;
-    const std::string_view key = nodes[which].key;
-    if (key > stretch_->from && pages_ * page_bytes_ >= stretch_->bytes) stretch_->end = key;
-    return key < stretch_->from || stretch_->end;
-  }
-
-  /// Takes the next pair of one of the application's tables.
-  void take_pair(std::string_view key, std::string_view value) {
-    if (stretch_ != nullptr) return;
-    hash_.pair(key, value);
-    content_.tables.back().checksum += checksum_of({key, value});
-  }
-
-  /// Marks pages as reached. Returns false if one is outside the file, or was reached before.
-  bool reach(std::uint64_t number, std::uint64_t count = 1) {
-    const std::uint64_t end = reached_.size();
-    if (number < first_page || number >= end || count > end - number) return false;
-    for (std::uint64_t next = number; next < number + count; ++next) {
-      if (reached_[next]) return false;
-      reached_[next] = true;
-    }
-    return true;
-  }
-
-  /// Lets the disk read a page while others are checked. They may be anywhere in the file, so reading one after the
-  /// other took ten times as long.
-  void load_ahead(std::uint64_t number) {
-    if (number >= reached_.size()) return;
-    if (stretch_ == nullptr) neighbors_.load(file_.descriptor(), number * page_bytes_, page_bytes_);
-    // Its block may have left the cache again.
-    ::posix_fadvise(file_.descriptor(), static_cast<off_t>(number * page_bytes_), page_bytes_, POSIX_FADV_WILLNEED);
-  }
-
-  Result<std::string> load(std::uint64_t number, Place& in) {
-    if (!reach(number)) return damage(number, in, "it lies outside the file, or is also used elsewhere");
-    auto bytes = file_.read_at(number * page_bytes_, page_bytes_);
-    if (!bytes) return bytes;
-    if (bytes->size() < page_bytes_) return damage(number, in, "the file ends inside it");
-    if (at<std::uint64_t>(*bytes, 0) != number) return damage(number, in, "it has the number of another page");
-    ++pages_;
-    return bytes;
-  }
-
-  /// Whether `key` comes after all earlier keys of the tree.
-  static bool in_order(std::string_view key, bool separator, Place& in) {
-    bool above = !in.any;
-    if (in.any && in.kind == Kind::free_pages) {  // the keys are numbers
-      if (key.size() != sizeof(std::uint64_t) || in.last.size() != sizeof(std::uint64_t)) return false;
-      const auto number = at<std::uint64_t>(key, 0);
-      const auto last = at<std::uint64_t>(in.last, 0);
-      above = number > last || (number == last && in.separator);
-    } else if (in.any) {
-      const int order = key.compare(in.last);
-      above = order > 0 || (order == 0 && in.separator);
-    }
-    in.last.assign(key);
-    in.separator = separator;
-    in.any = true;
-    return above;
-  }
-
-  files::File& file_;
-  const MetaPage& meta_;
-  const std::uint32_t page_bytes_;
-  const std::size_t node_bytes_max_;  ///< LMDB stores a larger value in pages of its own
-  std::vector<bool> reached_;
-  Neighbors neighbors_;
-  std::uint64_t pages_ = 0;
-  std::uint64_t free_ = 0;
-  VisitRow visit_;              ///< see read_tables()
-  Stretch* stretch_ = nullptr;  ///< see check_stretch()
-  Content content_;
-  ContentHash hash_;
-  bool reserved_ = false;         ///< the walk is in the reserved table
-  std::optional<Error> bad_row_;  ///< counts only if the database has the format of this build
-  /// Rows of the reserved table, without sessions and requests.
-  std::map<std::string, std::string, std::less<>> rows_;
+  bool is_reserved_ = false;
 };
 
-Result<void> Walk::walk(const TreeRecord& tree, Kind kind, std::string name, const Place* around) {
-  Place place{.kind = kind, .name = std::move(name), .found = {}, .last = {}};
-  if (around != nullptr) place.table = around->last;
-  if (tree.root == no_page) {
-    if (tree.depth != 0)
-      return fail(Errc::damaged, fmt::format("data.mdb is damaged: {} is empty, but has a depth", place.name));
+}  // namespace
+
+Result<void> ContentReader::table(std::string_view name, TableKind kind, const TreeRecord& tree) {
+  is_reserved_ = name == reserved_table;
+  is_mirror_ = name.starts_with(mirror_prefix);
+  if (is_reserved_ || is_mirror_) {
+    if (is_mirror_) sum_ = &mirror_sums_[std::string(name.substr(mirror_prefix.size()))];
+    if (is_reserved_ == (kind == TableKind::plain)) return {};
+    return fail(Errc::damaged, "a table of the library has the wrong kind");
+  }
+  if (!is_table_name(name) || content_.tables.size() == tables_max)
+    return fail(Errc::damaged, "a table has an invalid name, or there are too many tables");
+  sum_ = &content_.tables.emplace_back(Content::Table{std::string(name), kind, tree.entries, 0, tree}).checksum;
+  hash_.table(name, kind, tree.entries);
+  return {};
+}
+
+Result<void> ContentReader::pair(std::string_view key, std::string_view stored) {
+  if (is_reserved_) return add_row(key, without_checksum(stored), has_right_checksum(key, stored));
+  if (is_mirror_) {
+    *sum_ += checksum_of({key, stored});
+  } else if (content_.tables.back().kind != TableKind::plain) {
+    add_pair(key, stored, checksum_of({key, stored}));
   } else {
-    if (tree.depth == 0 || tree.depth > tree_depth_max)
-      return damage(tree.root, place, "the depth of its tree is wrong");
-    if (auto done = page(tree.root, tree.depth, place); !done) return done;
-  }
-  if (is_in_stretch(place) && (stretch_->end || !stretch_->from.empty())) return {};
-  const TreeRecord& found = place.found;
-  // Since 0.9.36, LMDB adds the pages of some trees of values to the counts of their table. Versions may have taken turns
-  // on one file, so any number is possible there. Nothing depends on them.
-  const bool same_pages = kind == Kind::sorted_duplicates ||
-                          (found.branch_pages == tree.branch_pages && found.leaf_pages == tree.leaf_pages);
-  if (!same_pages || found.overflow_pages != tree.overflow_pages || found.entries != tree.entries) {
-    return fail(
-        Errc::damaged,
-        fmt::format("data.mdb is damaged: {} should have {} entries in {} + {} + {} pages, but has {} in {} + {} + {}",
-                    place.name, tree.entries, tree.branch_pages, tree.leaf_pages, tree.overflow_pages, found.entries,
-                    found.branch_pages, found.leaf_pages, found.overflow_pages));
+    const std::string_view value = without_checksum(stored);
+    const PairChecksum right(key, value);
+    if (!stored.ends_with(right.bytes())) add_damaged(content_.tables.back().name, key);
+    add_pair(key, value, share_of(key, right.number()));
   }
   return {};
 }
 
-Result<void> Walk::page(std::uint64_t number, unsigned depth, Place& in) {
-  const auto bytes = load(number, in);
-  if (!bytes) return fail(bytes.error());
-  const bool leaf = depth == 1;
-  if (at<std::uint16_t>(*bytes, 10) != (leaf ? page_leaf : page_branch)) {
-    return damage(number, in, leaf ? "it is not a leaf page" : "it is not a branch page");
-  }
-  std::vector<PageNode> nodes;
-  if (const char* wrong = parse_nodes(*bytes, leaf, nodes)) return damage(number, in, wrong);
-  const std::size_t least = leaf || in.kind == Kind::free_pages ? 1 : 2;
-  if (nodes.size() < least) return damage(number, in, "it has too few nodes");
-  ++(leaf ? in.found.leaf_pages : in.found.branch_pages);
-  if (depth == 2) {
-    for (std::size_t which = 0; which < nodes.size(); ++which) {
-      if (!is_in_stretch(in) || !leaves_out(nodes, which, false)) load_ahead(nodes[which].child);
-    }
-  }
-  for (std::size_t which = 0; which < nodes.size(); ++which) {
-    const PageNode& node = nodes[which];
-    // The first key of a branch page has no meaning.
-    const bool keyed = leaf || which > 0;
-    if (keyed && !in_order(node.key, !leaf, in)) return damage(number, in, "its keys are out of order");
-    if (is_in_stretch(in) && leaves_out(nodes, which, leaf)) continue;
-    if (auto done = leaf ? leaf_node(number, node, in) : page(node.child, depth - 1, in); !done) return done;
-  }
-  return {};
+void ContentReader::add_pair(std::string_view key, std::string_view value, std::uint64_t share) {
+  hash_.pair(key, value);
+  *sum_ += share;
 }
 
-Result<void> Walk::leaf_node(std::uint64_t number, const PageNode& node, Place& in) {
-  const bool big = node.flags == node_big && (in.kind == Kind::free_pages || in.kind == Kind::plain);
-  const bool table = node.flags == node_tree && in.kind == Kind::tables;
-  const bool duplicated = (node.flags == node_duplicates || node.flags == (node_duplicates | node_tree)) &&
-                          in.kind == Kind::sorted_duplicates;
-  const bool simple = node.flags == 0 && in.kind != Kind::tables;
-  if (!big && !table && !duplicated && !simple)
-    return damage(number, in, "a node has a kind that does not belong there");
-  if (node.rest.size() < (big ? sizeof(std::uint64_t) : node.data_size))
-    return damage(number, in, "a value ends outside it");
-  if (!big && node_header_bytes + node.key.size() + node.data_size > node_bytes_max_) {
-    return damage(number, in, "a node is too large");
-  }
-  if (node.key.empty() && in.kind != Kind::values) return damage(number, in, "a key is empty");
-  if (big) {
-    const auto value = overflow(at<std::uint64_t>(node.rest, 0), node.data_size, in);
-    if (!value) return fail(value.error());
-    return take(number, node.key, *value, in);
-  }
-  if (duplicated) return duplicates(number, node, in);
-  return take(number, node.key, node.rest.substr(0, node.data_size), in);
+void ContentReader::add_damaged(std::string_view table, std::string_view key) {
+  if (content_.damaged_tables.empty()) content_.damaged_key = key;
+  if (std::ranges::count(content_.damaged_tables, table) == 0) content_.damaged_tables.emplace_back(table);
 }
 
-Result<std::string> Walk::overflow(std::uint64_t number, std::uint64_t bytes, Place& in) {
-  const std::uint64_t needed = (page_header_bytes - 1 + bytes) / page_bytes_ + 1;
-  load_ahead(number);
-  const auto head = load(number, in);
-  if (!head) return head;
-  if (at<std::uint16_t>(*head, 10) != page_overflow) return damage(number, in, "it is not an overflow page");
-  // There may be more pages than needed, if a shorter value has replaced a longer one.
-  const auto count = at<std::uint32_t>(*head, 12);
-  if (count < needed) return damage(number, in, "its value needs more pages than it has");
-  if (count > 1 && !reach(number + 1, count - 1))
-    return damage(number, in, "its value lies outside the file, or is also used elsewhere");
-  in.found.overflow_pages += count;
-  pages_ += count - 1;
-  auto value = file_.read_at(number * page_bytes_ + page_header_bytes, bytes);
-  if (value && value->size() < bytes) return damage(number, in, "the file ends inside its value");
-  return value;
-}
-
-/// Reads the values of one key. They are in a tree of their own, or in a small page inside the node.
-Result<void> Walk::duplicates(std::uint64_t number, const PageNode& node, Place& in) {
-  const std::string_view data = node.rest.substr(0, node.data_size);
-  if ((node.flags & node_tree) != 0) {
-    if (data.size() != tree_record_bytes) return damage(number, in, "the record of a tree has the wrong size");
-    const TreeRecord tree = TreeRecord::of(data);
-    if (tree.flags != 0 || tree.pad != 0)
-      return damage(number, in, "a tree of values has flags that this library never sets");
-    if (tree.root == no_page) return damage(number, in, "a key has no values");
-    in.found.entries += tree.entries;
-    return walk(tree, Kind::values, in.name, &in);
+Result<void> ContentReader::add_row(std::string_view key, std::string_view value, bool is_intact) {
+  if ((!is_intact && !may_be_damaged(key)) || !is_sound_row(key, value)) {
+    return fail(Errc::damaged, is_intact ? "a row of the reserved table is malformed"
+                                         : "a row of the reserved table has a wrong checksum");
   }
-  std::vector<PageNode> values;
-  if (const char* wrong = parse_nodes(data, true, values)) return damage(number, in, wrong);
-  if ((at<std::uint16_t>(data, 10) & ~page_dirty) != (page_leaf | page_sub))
-    return damage(number, in, "a node lacks its page of values");
-  in.found.entries += values.size();
-  Place place{.kind = Kind::values, .name = in.name, .found = {}, .last = {}, .table = node.key};
-  for (const PageNode& value : values) {
-    if (value.flags != 0 || value.data_size != 0) return damage(number, in, "a list of values contains something else");
-    if (!in_order(value.key, false, place)) return damage(number, in, "its values are out of order");
-    if (auto done = take(number, value.key, {}, place); !done) return done;
-  }
-  return {};
-}
-
-/// Takes the next pair of a tree.
-Result<void> Walk::take(std::uint64_t number, std::string_view key, std::string_view value, Place& in) {
-  ++in.found.entries;
-  switch (in.kind) {
-    case Kind::tables: return take_table(number, key, value, in);
-    case Kind::free_pages: return take_free(number, value, in);
-    case Kind::values:
-      if (!value.empty()) return damage(number, in, "a list of values contains something else");
-      take_pair(in.table, key);
-      return {};
-    case Kind::plain:
-    case Kind::sorted_duplicates: break;
-  }
-  if (in.kind == Kind::sorted_duplicates && value.size() > key_bytes_max) {
-    return damage(number, in, "a value is too long for its table");
-  }
-  if (reserved_) {
-    take_row(number, {key, value}, in);
-  } else {
-    take_pair(key, value);
-  }
-  return {};
-}
-
-void Walk::take_row(std::uint64_t number, const StoredRow& row, const Place& in) {
-  const std::string_view key = row.key;
-  if (visit_) return visit_(key, row.bytes);
-  const bool can_be_loaded = key.starts_with(session_prefix) || row.is_usable();
-  if (!can_be_loaded || !is_sound_row(key, row.value())) {
-    const char* const what = row.is_intact() ? "a row of the reserved table is malformed"
-                                             : "a row of the reserved table has a wrong checksum";
-    if (!bad_row_) bad_row_ = damage(number, in, what).value();
-    return;
-  }
-  if (!row.is_intact()) content_.damaged_tables = {reserved_table};
+  if (!is_intact) add_damaged(reserved_table, {});
   // There may be many of these rows, and nothing here needs them.
-  if (key.starts_with(session_prefix) || is_request_row(key) || key.starts_with(timer_prefix) ||
-      key.starts_with(failed_timer_prefix))
-    return;
-  rows_.emplace(key, row.value());
-}
-
-Result<void> Walk::take_table(std::uint64_t number, std::string_view name, std::string_view record, Place& in) {
-  if (record.size() != tree_record_bytes) return damage(number, in, "the record of a tree has the wrong size");
-  const TreeRecord tree = TreeRecord::of(record);
-  if ((tree.flags & ~MDB_DUPSORT) != 0 || tree.pad != 0)
-    return damage(number, in, "a table has flags that this library never sets");
-  const bool sorted = (tree.flags & MDB_DUPSORT) != 0;
-  reserved_ = name == reserved_table;
-  if (reserved_ && sorted) return damage(number, in, "the reserved table has the wrong kind");
-  if (!reserved_) {
-    if (!is_table_name(name) || content_.tables.size() == tables_max)
-      return damage(number, in, "a table has an invalid name, or there are too many tables");
-    content_.tables.push_back(
-        {std::string(name), sorted ? TableKind::sorted_duplicates : TableKind::plain, tree.entries, 0, tree});
-    hash_.table(name, content_.tables.back().kind, tree.entries);
-  }
-  if (stretch_ != nullptr && name != stretch_->table) return {};
-  return walk(tree, sorted ? Kind::sorted_duplicates : Kind::plain, fmt::format("table {}", name));
-}
-
-/// Takes a record of the list of free pages: the number of pages, then the pages in descending order.
-Result<void> Walk::take_free(std::uint64_t number, std::string_view value, Place& in) {
-  constexpr std::size_t word = sizeof(std::uint64_t);
-  if (value.size() < word || at<std::uint64_t>(value, 0) > value.size() / word - 1) {
-    return damage(number, in, "a list of free pages is longer than its record");
-  }
-  const auto count = at<std::uint64_t>(value, 0);
-  std::uint64_t last = no_page;
-  for (std::uint64_t which = 1; which <= count; ++which) {
-    const auto page = at<std::uint64_t>(value, which * word);
-    if (page >= last) return damage(number, in, "a list of free pages is out of order");
-    last = page;
-    if (!reach(page)) return damage(number, in, fmt::format("page {} is listed as free, but is in use", page));
-  }
-  free_ += count;
+  if (!key.starts_with(session_prefix) && !is_request_row(key) && !key.starts_with(timer_prefix) &&
+      !key.starts_with(failed_timer_prefix))
+    rows_.emplace(key, value);
   return {};
 }
 
-Result<void> Walk::read_rows() {
+Result<Content> ContentReader::read(files::File& data_file, const MetaPage& meta) {
+  const auto pages = walk_pages(data_file, meta, *this);
+  if (!pages) return fail(pages.error());
+  content_.txn_id = meta.txn_id();
+  content_.pages = *pages;
+  content_.hash = hash_.digest();
+  if (!rows_.contains(format_key)) return fail(lmdb::error_of(MDB_NOTFOUND, "read the format row"));
+  return read_rows().and_then([&] { return compare_mirrors(); }).map([&] { return std::move(content_); });
+}
+
+Result<void> ContentReader::compare_mirrors() {
+  if (!content_.has_pair_checksums) return {};
+  const auto mismatch = [] { return fail(Errc::damaged, "the mirrors in data.mdb do not match its tables"); };
+  for (const Content::Table& table : content_.tables) {
+    if (table.kind == TableKind::plain) continue;
+    const auto mirror = mirror_sums_.extract(table.name);
+    if (!mirror) return mismatch();
+    if (mirror.mapped() != table.checksum) add_damaged(table.name, {});
+  }
+  return mirror_sums_.empty() ? Result<void>() : mismatch();
+}
+
+Result<void> ContentReader::read_rows() {
   auto applied = read_applied([this](std::string_view key, std::string_view& value) {
     const auto row = rows_.find(key);
     if (row == rows_.end()) return MDB_NOTFOUND;
     value = row->second;
     return 0;
   });
-  if (bad_row_ && (applied || applied.error() != Errc::version_unsupported)) return fail(*bad_row_);
   if (!applied) return fail(applied.error());
   content_.applied = std::move(*applied);
   std::map<std::string, TableRow, std::less<>> recorded;
-  content_.format = decode_format(rows_.find(format_key)->second).value();
   std::shared_ptr<StoredSchema> schema;
   for (const auto& [key, value] : rows_) {
     if (key.starts_with(schema_prefix)) {
@@ -442,46 +177,73 @@ Result<void> Walk::read_rows() {
                                });
   if (!same) return fail(Errc::damaged, "the tables of data.mdb do not match the recorded ones");
   for (const Content::Table& table : content_.tables) {
-    if (table.checksum != recorded.at(table.name).checksum) content_.damaged_tables.push_back(table.name);
+    if (table.checksum != recorded.at(table.name).checksum) add_damaged(table.name, {});
   }
   return {};
 }
 
-}  // namespace
-
-Result<Content> read_unchecked_content(files::File& data_file, const MetaPage& meta) {
-  if (auto holds = check_roots(data_file, meta); !holds) return fail(holds.error());
-  return Walk(data_file, meta).run();
+Result<std::string> find_format_row(files::File& data_file, const MetaPage& meta) {
+  const auto find = [&](std::string_view record, std::string_view key) -> Result<std::string> {
+    if (record.size() != tree_record_bytes) return {};
+    const auto value = StoredTree(data_file, meta.page_bytes(), TreeRecord::of(record), false).get(key);
+    if (!value && value.error() != Errc::damaged) return fail(value.error());
+    return value && *value ? std::string(**value) : std::string();
+  };
+  return find(meta.main_tree(), reserved_table).and_then([&](const std::string& record) {
+    return find(record, format_key);
+  });
 }
 
-Result<Content> read_tables(files::File& data_file, const MetaPage& meta, VisitRow visit) {
-  if (auto holds = check_roots(data_file, meta); !holds) return fail(holds.error());
-  return Walk(data_file, meta).run(std::move(visit));
+Result<Content> read_unchecked_content(files::File& data_file, const MetaPage& meta) {
+  const auto format = find_format_row(data_file, meta);
+  if (!format) return fail(format.error());
+  // If the row is missing or damaged, the walk finds out where.
+  if (auto known = check_format(*format); !known && known.error() != Errc::damaged) return fail(known.error());
+  return ContentReader().read(data_file, meta);
 }
 
 Result<void> check_stretch(files::File& data_file, const MetaPage& meta, Stretch& stretch) {
-  return check_roots(data_file, meta).and_then([&] { return Walk(data_file, meta).check(stretch); });
+  Stretch mirrored{mirror_name(stretch.table), stretch.from, stretch.bytes};
+  StretchReader reader;
+  if (auto sound = walk_stretch(data_file, meta, stretch, reader); !sound) return sound;
+  if (reader.has_damaged_row) return check_checksums({reserved_table});
+  if (!reader.has_mirror) return {};
+  if (auto sound = walk_stretch(data_file, meta, mirrored, reader); !sound) return sound;
+  stretch.bytes += mirrored.bytes;
+  if (mirrored.end && (!stretch.end || *mirrored.end < *stretch.end)) stretch.end = std::move(mirrored.end);
+  return {};
 }
 
-Result<void> check_checksums(const std::vector<std::string>& damaged) {
+Result<void> check_checksums(const std::vector<std::string>& damaged, std::string_view key) {
   if (damaged.empty()) return {};
+  using detail::Cause;
   return fail(Errc::damaged,
-              fmt::format("{} in table {}{}", wrong_checksum, printable(damaged.front()),
+              fmt::format("{} in table {}{}{}", wrong_checksum, printable(damaged.front()),
+                          key.empty() ? "" : " at the key " + in_quotes(key),
                           damaged.size() == 1 ? "" : fmt::format(" and in {} more", damaged.size() - 1)),
-              detail::Cause::wrong_checksum);
+              key.empty() ? detail::CauseSet(Cause::wrong_checksum)
+                          : detail::CauseSet(Cause::wrong_checksum) | Cause::quotes_data);
+}
+
+Result<void> check_pairs(const Content& content) {
+  return check_checksums(content.damaged_tables, content.damaged_key);
+}
+
+Error damaged_pair(std::string_view table, std::string_view key) {
+  return check_checksums({std::string(table)}, key).error();
 }
 
 Result<Content> read_content(files::File& data_file, const MetaPage& meta) {
   auto content = read_unchecked_content(data_file, meta);
   if (!content) return content;
-  if (auto sound = check_checksums(content->damaged_tables); !sound) return fail(sound.error());
+  if (auto sound = check_pairs(*content); !sound) return fail(sound.error());
   return content;
 }
 
 Result<Content> read_live_content(const std::filesystem::path& directory) {
   const auto claim = FileClaim::of(directory / "data.mdb");
   if (!claim) return fail(claim.error());
-  const auto env = lmdb::open_read_only(directory, 0, static_cast<MDB_dbi>(tables_max + 1));
+  const auto env = lmdb::open_read_only(directory, 0, named_tables_max);
   if (!env) return fail(env.error());
   const auto txn = lmdb::Txn::begin_only_read(env->get());
   if (!txn) return fail(txn.error());
@@ -495,9 +257,6 @@ Result<Content> read_live_content(const std::filesystem::path& directory) {
   auto schema = read_schema(rows);
   if (!schema) return fail(schema.error());
   content.schema = std::move(*schema);
-  std::string_view format;
-  if (const int code = rows.get(format_key, format); code != 0) return failure(code);
-  content.format = decode_format(format).value();
   int found = 0;
   const int code = rows.each(table_prefix, [&](std::string_view key, std::string_view value) {
     const std::string name(key.substr(table_prefix.size()));

@@ -21,6 +21,8 @@
 #include "flotilla/error.hpp"
 #include "flotilla/txn.hpp"
 #include "flotilla/types.hpp"
+#include "state/copies/page_walk.hpp"
+#include "state/rows/checksums.hpp"
 #include "state/rows/rows.hpp"
 #include "state/rows/sessions.hpp"
 #include "state/values/applied.hpp"
@@ -37,53 +39,68 @@ struct Content {
     std::uint64_t checksum = 0;  ///< of the pairs that were found; 0 if a process has the database open
     TreeRecord tree = {};        ///< empty if a process has the database open
   };
-  struct Pages {
-    std::uint32_t bytes = 0;  ///< size of a page
-    std::uint64_t used = 0;   ///< pages that the transaction reaches, and the meta pages
-    std::uint64_t free = 0;   ///< pages that LMDB may reuse
-  };
 
   std::size_t txn_id = 0;
   Applied applied;
-  std::set<NodeId> removed;                         ///< removed members
-  std::vector<Table> tables;                        ///< the application's tables, in order of their names
-  std::uint32_t format = 0;                         ///< see FORMAT.md
+  std::set<NodeId> removed;               ///< removed members
+  std::vector<Table> tables;              ///< the application's tables, in order of their names
+  std::uint32_t format = format_version;  ///< see FORMAT.md
+  bool has_pair_checksums = true;         ///< and mirrors; only a database that awaits its conversion lacks them
   std::shared_ptr<const StoredSchema> schema = {};  ///< nullptr if there is none
   // Only set if no process has the database open:
   std::map<NodeId, Run> runs = {};  ///< the newest run of each member
-  std::optional<Pages> pages;
+  std::optional<PageCounts> pages;
   std::optional<std::uint64_t> hash;        ///< see Store::content_hash()
   std::vector<std::string> damaged_tables;  ///< their pairs do not match their recorded checksum
+  Bytes damaged_key = {};  ///< of a damaged pair in the first of those tables; empty if that is not known
 };
 
-/// Reads the transaction of `meta` in a data file that no process writes to.
-///
-/// Reads all of its pages and checks everything they say. Returns `damaged`, with the number of the page, unless
-///  - each page is where others point to, has the right kind, and is reached once;
-///  - keys are in order, and counts are right;
-///  - no page in use is listed as free;
+/// Collects the Content of a database. A reader of another format overrides pair().
+class ContentReader : public PairVisitor {
+ public:
+  /// See read_unchecked_content(). Call it only once.
+  Result<Content> read(files::File& data_file, const MetaPage& meta);
+  Result<void> table(std::string_view name, TableKind kind, const TreeRecord& tree) override;
+  Result<void> pair(std::string_view key, std::string_view stored) override;
+
+ protected:
+  /// `share` is what the pair adds to the checksum of its table.
+  void add_pair(std::string_view key, std::string_view value, std::uint64_t share);
+  Result<void> add_row(std::string_view key, std::string_view value, bool is_intact);
+  void add_damaged(std::string_view table, std::string_view key);
+
+  Content content_;
+  bool is_reserved_ = false;  ///< the walk is in the reserved table
+
+ private:
+  Result<void> read_rows();
+  Result<void> compare_mirrors();
+
+  bool is_mirror_ = false;
+  std::uint64_t* sum_ = nullptr;  ///< of the table in which the walk is
+  std::map<std::string, std::uint64_t, std::less<>> mirror_sums_;
+  ContentHash hash_;
+  /// Rows of the reserved table, without sessions and requests.
+  std::map<std::string, std::string, std::less<>> rows_;
+};
+
+/// Reads the transaction of `meta` in a data file that no process writes to. Returns `damaged` unless
+///  - walk_pages() finds all pages sound;
 ///  - the rows of the reserved table are well-formed;
-///  - the pairs of each of the application's tables match its checksum. This error names the table instead of a page.
-///
-/// Needs one bit of memory for each page.
+///  - all pairs match their own checksums, their mirrors and the checksums of their tables. This error names the table instead of a page.
 [[nodiscard]] Result<Content> read_content(files::File& data_file, const MetaPage& meta);
 /// Like read_content(), but a wrong checksum is not an error. See Content::damaged_tables.
 [[nodiscard]] Result<Content> read_unchecked_content(files::File& data_file, const MetaPage& meta);
-/// Like read_unchecked_content(), but for a database of any format: it passes the rows of the reserved table to `visit`
-/// as they are stored, and returns only `txn_id`, `tables`, `pages` and `hash`.
-using VisitRow = std::function<void(std::string_view key, std::string_view bytes)>;
-[[nodiscard]] Result<Content> read_tables(files::File& data_file, const MetaPage& meta, VisitRow visit);
-/// Some neighboring pairs of one table. An empty name stands for the list of free pages, which is read whole.
-struct Stretch {
-  std::string table;
-  Bytes from = {};
-  std::uint64_t bytes = 0;        ///< it ends at the first key after so many bytes of pages
-  std::optional<Bytes> end = {};  ///< that key; nullopt at the end of the table
-};
-/// Checks their pages as read_content() does, and the rows of the reserved table. Sets `bytes` and `end`.
+/// Returns the stored bytes of the row `format`, or none if damage hides them. It reads only the pages on the way there.
+[[nodiscard]] Result<std::string> find_format_row(files::File& data_file, const MetaPage& meta);
+/// Checks the pages of a stretch and of its mirror as read_content() does, and the rows of the reserved table. Sets `bytes` and `end`.
 [[nodiscard]] Result<void> check_stretch(files::File& data_file, const MetaPage& meta, Stretch& stretch);
-/// Returns Errc::damaged unless the list of damaged tables is empty. The message begins with `wrong_checksum`.
-[[nodiscard]] Result<void> check_checksums(const std::vector<std::string>& damaged);
+
+/// Returns Errc::damaged unless the list of damaged tables is empty. The message begins with `wrong_checksum`, and names `key`
+/// unless that is empty.
+[[nodiscard]] Result<void> check_checksums(const std::vector<std::string>& damaged, std::string_view key = {});
+[[nodiscard]] Result<void> check_pairs(const Content& content);
+Error damaged_pair(std::string_view table, std::string_view key);
 
 /// Reads the newest transaction of a database that another process has open, in a short read transaction of LMDB.
 [[nodiscard]] Result<Content> read_live_content(const std::filesystem::path& directory);

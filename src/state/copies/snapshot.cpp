@@ -91,8 +91,8 @@ Result<Applied> SnapshotWriter::finish() {
   if (auto sound = check_data_file(*file_); !sound) return fail(sound.error());
   auto meta = read_meta_page(*file_);
   if (!meta) return fail(meta.error());
-  auto content = read_snapshot(*file_, *meta);
-  if (!content) return fail(content.error());
+  auto content = read_unchecked_content(*file_, *meta);
+  if (auto sound = content.and_then(check_snapshot); !sound) return fail(sound.error());
   Applied& applied = content->applied;
   if (options_.sync) {
     if (auto synced = file_->sync(); !synced) return fail(synced.error());
@@ -104,15 +104,14 @@ Result<Applied> SnapshotWriter::finish() {
   return std::move(applied);
 }
 
-Result<Content> read_snapshot(files::File& data_file, const MetaPage& meta) {
-  auto content = read_content(data_file, meta);
-  if (!content) return content;
-  const Applied& applied = content->applied;
+Result<void> check_snapshot(const Content& content) {
+  if (auto sound = check_pairs(content); !sound) return sound;
+  const Applied& applied = content.applied;
   if (!applied.index || !applied.term || applied.configuration_index > applied.index ||
       !raft::valid(applied.configuration)) {
     return fail(Errc::damaged, "the database in it belongs to no cluster");
   }
-  return content;
+  return {};
 }
 
 Result<Applied> read_applied(const std::filesystem::path& data_file) {

@@ -26,8 +26,8 @@ struct SnapshotHash {
   friend bool operator==(const SnapshotHash&, const SnapshotHash&) = default;
 };
 
-/// Like read_content(), but also returns `damaged` if no member could start from this database.
-[[nodiscard]] Result<Content> read_snapshot(files::File& data_file, const MetaPage& meta);
+/// Returns `damaged` if a pair is wrong, or if no member could start from this database.
+[[nodiscard]] Result<void> check_snapshot(const Content& content);
 
 /// Hashes the bytes of a data file in the order in which they arrive.
 class SnapshotHasher {

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/pairs/pair_checksum.hpp"
+#include "flotilla/txn.hpp"
+
 namespace flotilla::state {
 namespace {
 
@@ -28,12 +31,15 @@ Result<void> StoredTree::load(std::size_t level, std::uint64_t number) {
 }
 
 Result<std::string_view> StoredTree::value_of(const PageNode& node) {
-  if ((node.flags & node_big) == 0) return node.rest.substr(0, node.data_size);
-  if (node.rest.size() < sizeof(std::uint64_t)) return changed_page();
-  auto value = file_.read_at(at<std::uint64_t>(node.rest, 0) * page_bytes_ + page_header_bytes, node.data_size);
-  if (!value) return fail(value.error());
-  large_value_ = std::move(*value);
-  return std::string_view(large_value_);
+  std::string_view stored = node.rest.substr(0, node.data_size);
+  if ((node.flags & node_big) != 0) {
+    if (node.rest.size() < sizeof(std::uint64_t) || node.data_size > value_bytes_max + pair_checksum_bytes)
+      return changed_page();
+    auto value = file_.read_at(at<std::uint64_t>(node.rest, 0) * page_bytes_ + page_header_bytes, node.data_size);
+    if (!value) return fail(value.error());
+    stored = large_value_ = std::move(*value);
+  }
+  return has_checksums_ ? without_checksum(stored) : stored;
 }
 
 Result<bool> StoredTree::visit_below(std::size_t level, std::uint64_t number, const Visit& visit) {

@@ -18,8 +18,9 @@ namespace flotilla::state {
 /// have verified the file. Its functions fail with `damaged`, or with an error of the file.
 class StoredTree {
  public:
-  StoredTree(files::File& file, std::uint32_t page_bytes, const TreeRecord& tree)
-      : file_(file), page_bytes_(page_bytes), root_(tree.root), levels_(tree.depth) {}
+  /// `has_checksums`: the values end with checksums, which are left out.
+  StoredTree(files::File& file, std::uint32_t page_bytes, const TreeRecord& tree, bool has_checksums)
+      : file_(file), page_bytes_(page_bytes), root_(tree.root), has_checksums_(has_checksums), levels_(tree.depth) {}
 
   /// Visits the pairs in order, until `visit` returns false. `visit` must not use this object.
   using Visit = std::function<bool(std::string_view key, std::string_view value)>;
@@ -40,6 +41,7 @@ class StoredTree {
   files::File& file_;
   const std::uint32_t page_bytes_;
   const std::uint64_t root_;
+  const bool has_checksums_;
   std::vector<Level> levels_;  ///< the root first
   std::string large_value_;
 };

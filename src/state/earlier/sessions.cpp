@@ -16,7 +16,8 @@ constexpr auto later_commands = std::to_array<std::string_view>(
 
 }  // namespace
 
-bool has_recorded(const Shapes& shapes) {
+/// Whether a member of an earlier release has recorded these shapes.
+static bool has_recorded(const Shapes& shapes) {
   const auto notes = RunNotes::in(shapes);
   return !notes || notes->rules_version == 0;
 }

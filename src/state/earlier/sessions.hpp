@@ -12,9 +12,6 @@
 
 namespace flotilla::state::earlier {
 
-/// Whether a member of an earlier release has recorded these shapes.
-bool has_recorded(const Shapes& shapes);
-
 /// Whether all these records are of earlier releases. Those applied entries without waiting for a confirmation.
 bool may_be_unconfirmed(const Nodes& nodes);
 /// Whether such a release has logged this entry.

@@ -38,21 +38,20 @@ int find_caveat(const Rows& rows, const StoredSchema* schema, Index index, std::
     const auto at = logged.find(index.value);
     if (at != logged.end()) return text = at->second.text, 0;
   }
-  const std::string key = caveat_key(index);
-  StoredRow row;
-  const int code = rows.get_stored(key, row);
+  std::string_view value;
+  const int code = rows.get(caveat_key(index), value);
   if (code != 0) return code == MDB_NOTFOUND ? 0 : code;
-  const auto caveat = row.is_intact() ? decode_caveat(row.value()) : std::nullopt;
-  text = caveat ? caveat->text : "a number was cut off, and this member's record of its row is damaged";
-  return 0;
+  const auto caveat = decode_caveat(value);
+  if (caveat) text = caveat->text;
+  return caveat ? 0 : MDB_CORRUPTED;
 }
 
 int remove_caveats(const Rows& rows, Requests& requests, std::uint64_t time, std::size_t count) {
   for (; count > 0; --count) {
     std::string oldest, request_id;
-    int code = rows.each_stored(caveat_prefix, caveat_prefix, [&](const StoredRow& row) {
-      const auto caveat = row.is_intact() ? decode_caveat(row.value()) : std::nullopt;
-      if (caveat) oldest = row.key, request_id = caveat->request_id;
+    int code = rows.each(caveat_prefix, [&](std::string_view key, std::string_view value) {
+      const auto caveat = decode_caveat(value);
+      if (caveat) oldest = key, request_id = caveat->request_id;
       return !caveat;
     });
     if (code != 0 || oldest.empty()) return code;

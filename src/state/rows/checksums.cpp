@@ -3,18 +3,11 @@
 #include <span>
 #include <string>
 
-#include "engine/lmdb/read_ahead.hpp"
-
 namespace flotilla::state {
 
-void ChecksumChanges::remove(MDB_dbi table, std::string_view key, std::string_view value) noexcept {
-  read_ahead(value);
-  add(table, key, 0 - checksum_of({key, value}));
-}
-
-void ChecksumChanges::remove_earlier(MDB_dbi table, std::string_view key, std::string_view value) noexcept {
+void ChecksumChanges::remove_earlier(MDB_dbi table, std::string_view key, std::uint64_t share) noexcept {
   const std::uint64_t with_pair = added_to(table);
-  remove(table, key, value);
+  remove(table, key, share);
   for (Before& before : std::span(before_).first(before_count_)) {
     if (before.table == table || (before.table == passed_slot && has_passed(table, key)))
       before.added += added_[table] - with_pair;

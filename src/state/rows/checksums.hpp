@@ -1,7 +1,7 @@
 // The checksums of the application's tables (FORMAT.md#checksums).
 //
-// LMDB's pages have none. So the row of each table has the sum of the hashes of its pairs, which every write keeps up
-// to date. read_content() compares it with the pairs that it finds.
+// The checksum of a pair cannot show that the pair is missing, or is an outdated one. So the row of each table has a sum over all its
+// pairs, which every write keeps up to date. read_content() compares it with the pairs that it finds.
 #pragma once
 
 #include <array>
@@ -16,16 +16,19 @@
 
 #include "engine/lmdb/catalog.hpp"
 #include "engine/lmdb/lmdb.hpp"
+#include "engine/pairs/pair_checksum.hpp"
 #include "flotilla/txn.hpp"
 #include "state/rows/rows.hpp"
-#include "state/values/digest.hpp"
 
 namespace flotilla::state {
 
-/// Returns what a pair adds to the checksum of its table.
-inline std::uint64_t checksum_of(const HashedPair& pair) noexcept {
-  const std::uint64_t parts[] = {pair.key, pair.value};
-  return XXH3_64bits(parts, sizeof parts);
+/// Returns what a pair with this checksum of its own adds to that of its table. A write that replaces the pair thus need not read
+/// the old value. The key counts again, or else such a write would hide that it has hit a damaged key.
+inline std::uint64_t share_of(std::string_view key, std::uint32_t pair_checksum) noexcept {
+  return XXH3_64bits_withSeed(key.data(), key.size(), pair_checksum);
+}
+inline std::uint64_t checksum_of(const KeyValue& pair) noexcept {
+  return share_of(pair.first, PairChecksum(pair.first, pair.second).number());
 }
 
 /// The keys of one table that an IncrementalScrub has passed, and what writes have done to them since. Thread: apply.
@@ -45,11 +48,14 @@ class ChecksumChanges {
   /// Also sums up the changes of these keys, and adds them there in committed().
   void follow(PassedKeys& keys) noexcept { passed_ = keys.table == 0 ? nullptr : &keys; }
   void committed() noexcept;
-  void add(MDB_dbi table, std::string_view key, const HashedPair& pair) noexcept { add(table, key, checksum_of(pair)); }
-  /// `value` is the stored one, which may still be on the disk.
-  void remove(MDB_dbi table, std::string_view key, std::string_view value) noexcept;
+  /// `share` is the result of share_of().
+  void add(MDB_dbi table, std::string_view key, std::uint64_t share) noexcept {
+    added_to(table) += share;
+    if (has_passed(table, key)) added_to(passed_slot) += share;
+  }
+  void remove(MDB_dbi table, std::string_view key, std::uint64_t share) noexcept { add(table, key, 0 - share); }
   /// The same for an earlier command, so undo() does not take it back.
-  void remove_earlier(MDB_dbi table, std::string_view key, std::string_view value) noexcept;
+  void remove_earlier(MDB_dbi table, std::string_view key, std::uint64_t share) noexcept;
   void clear(MDB_dbi table) noexcept;
   void begin_command() noexcept;
   /// Takes back the changes since begin_command().
@@ -62,25 +68,21 @@ class ChecksumChanges {
   bool has_passed(MDB_dbi table, std::string_view key) const noexcept {
     return passed_ != nullptr && passed_->contain(table, key);
   }
-  void add(MDB_dbi table, std::string_view key, std::uint64_t sum) noexcept {
-    added_to(table) += sum;
-    if (has_passed(table, key)) added_to(passed_slot) += sum;
-  }
 
   static constexpr MDB_dbi passed_slot = 0;  ///< no table has this handle
   PassedKeys* passed_ = nullptr;
-  std::bitset<tables_max + 3> changed_;
-  std::bitset<tables_max + 3> cleared_;
-  std::array<std::uint64_t, tables_max + 3> added_;  ///< only valid for changed tables
+  std::bitset<handles_max> changed_;
+  std::bitset<handles_max> cleared_;
+  std::array<std::uint64_t, handles_max> added_;  ///< only valid for changed tables
   /// What the running command has found, for each table that it has changed.
   struct Before {
     MDB_dbi table;
     bool cleared;
     std::uint64_t added;
   };
-  std::array<Before, tables_max + 3> before_;
+  std::array<Before, handles_max> before_;
   std::size_t before_count_ = 0;
-  std::bitset<tables_max + 3> has_before_;
+  std::bitset<handles_max> has_before_;
 };
 
 // A hash of the application's tables. It depends on their contents only, not on how these are stored in pages.

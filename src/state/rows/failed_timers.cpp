@@ -28,11 +28,11 @@ struct FailedTimerRow {
 };
 
 int read_command(const Rows& rows, std::string_view id, std::optional<std::string>& command) {
-  const std::string key = failed_timer_key(id);
-  return rows.each_stored(key, key, [&](const StoredRow& stored) {
-    if (const FailedTimerRow row(stored.value()); row.failure && stored.key == key) command = row.command();
-    return false;
-  });
+  std::string_view value;
+  const int code = rows.get(failed_timer_key(id), value);
+  if (code != 0) return code == MDB_NOTFOUND ? 0 : code;
+  if (const FailedTimerRow row(value); row.failure) command = row.command();
+  return 0;
 }
 
 LogTime log_time_at(std::uint64_t microseconds) {
@@ -82,10 +82,10 @@ int read_failed_timers_revision(const Rows& rows, std::uint64_t& revision) {
 int list_failed_timers(const Rows& rows, std::string_view command, std::string_view after,
                        detail::FailedTimerPage& page) {
   std::size_t bytes = 0;
-  const auto visit = [&](const StoredRow& stored) {
-    const std::string_view id = stored.key.substr(failed_timer_prefix.size());
-    if (id == after || !stored.is_intact()) return true;
-    const FailedTimerRow row(stored.value());
+  const auto visit = [&](std::string_view key, std::string_view value) {
+    const std::string_view id = key.substr(failed_timer_prefix.size());
+    if (id == after) return true;
+    const FailedTimerRow row(value);
     if (!row.failure || (!command.empty() && row.command() != command)) return true;
     const SharedBytes payload = encode_timer(id, row.failure->content);
     const auto call = decode_command(payload.view());
@@ -97,11 +97,11 @@ int list_failed_timers(const Rows& rows, std::string_view command, std::string_v
          row.failure->code,
          std::string(row.failure->message),
          std::string(row.failure->parameters)});
-    bytes += stored.bytes.size();
+    bytes += value.size();
     if (bytes >= failed_timer_page_bytes) page.next = id;
     return page.next.empty();
   };
-  const int code = rows.each_stored(failed_timer_prefix, failed_timer_key(after.substr(0, timer_id_bytes)), visit);
+  const int code = rows.each(failed_timer_prefix, failed_timer_key(after.substr(0, timer_id_bytes)), visit);
   return code != 0 ? code : read_failed_timers_revision(rows, page.revision);
 }
 

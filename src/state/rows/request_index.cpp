@@ -53,6 +53,12 @@ std::string RequestIndex::encode(const Entry* begin, const Entry* end) {
   return out;
 }
 
+std::string RequestIndex::with_times(std::string_view row, const std::function<std::uint64_t(std::uint64_t)>& change) {
+  std::vector<Entry> entries;
+  each_entry(row, [&](const Entry& entry) { entries.push_back(Entry::of(entry.hash, change(entry.expires()))); });
+  return encode(entries.data(), entries.data() + entries.size());
+}
+
 std::uint32_t RequestIndex::hash_of(std::string_view id) const noexcept {
   return static_cast<std::uint32_t>(XXH3_64bits_withSeed(id.data(), id.size(), head_.seed) >> 32);
 }
@@ -77,33 +83,17 @@ void RequestIndex::keep(const Entry& entry) {
 int RequestIndex::load(const Rows& rows) {
   if (!partitions_.empty()) return 0;
   partitions_.resize(partition_count());
-  bool is_intact = true;
-  int code = rows.each_stored(request_log_prefix, request_log_prefix, [&](const StoredRow& row) {
-    const std::uint64_t merges = number_in(row.key, request_log_prefix);
-    is_intact = is_intact && row.is_intact();
-    each_entry(row.value(), [&](const Entry& entry) {
+  const int code = rows.each(request_log_prefix, [&](std::string_view key, std::string_view value) {
+    const std::uint64_t merges = number_in(key, request_log_prefix);
+    each_entry(value, [&](const Entry& entry) {
       const std::uint64_t next_merge = merges + (partition_of(entry.hash) - merges) % partition_count();
       if (next_merge >= head_.merges) keep(entry);
     });
     if (merges == head_.merges)
-      progress_.changes = progress_.logged =
-          number_in(row.key, request_log_prefix, 1) + row.value().size() / entry_bytes;
+      progress_.changes = progress_.logged = number_in(key, request_log_prefix, 1) + value.size() / entry_bytes;
     return true;
   });
-  if (code == 0 && !is_intact) code = load_all_requests(rows);
   if (code != 0) partitions_.clear();
-  return code;
-}
-
-/// A damaged row may have lost any entry. The answers stay right until the repair, because the index is derived data.
-int RequestIndex::load_all_requests(const Rows& rows) {
-  found_damage_ = true;
-  const int code = rows.each_stored(named_prefix, named_prefix, [&](const StoredRow& row) {
-    const std::string_view id = row.key.substr(std::min(row.key.size(), named_prefix.size() + number_bytes));
-    keep(Entry::of(hash_of(id), number_in(row.key, named_prefix)));
-    return true;
-  });
-  has_all_ = code == 0;
   return code;
 }
 
@@ -117,14 +107,11 @@ int RequestIndex::find(const Rows& rows, std::string_view id, std::uint64_t time
   const auto take = [&](const Entry& entry) {
     if (entry.hash == hash && entry.expires() > time) times.push_back(entry.expires());
   };
-  if (!has_all_ && partition_of(hash) < head_.merges) {
-    bool is_intact = true;
-    code = rows.each_stored(request_chunk_prefix, request_chunk_key(hash), [&](const StoredRow& row) {
-      is_intact = row.is_intact();
-      each_entry(row.value(), take);
+  if (partition_of(hash) < head_.merges) {
+    code = rows.each(request_chunk_prefix, request_chunk_key(hash), [&](std::string_view, std::string_view chunk) {
+      each_entry(chunk, take);
       return false;
     });
-    if (code == 0 && !is_intact) code = load_all_requests(rows);
   }
   if (code == 0) std::ranges::for_each(partition.waiting, take);
   return code;
@@ -142,16 +129,14 @@ int RequestIndex::merge(const Rows& rows, std::uint32_t partition, std::uint64_t
   const std::uint64_t first = partition * width;
   std::vector<Entry> entries = partitions_[partition].waiting;
   std::set<std::string> old_keys;
-  bool is_intact = true;
-  int code = rows.each_stored(request_chunk_prefix, request_chunk_key(first), [&](const StoredRow& row) {
-    is_intact = row.is_intact();
-    if (!is_intact || number_in(row.key, request_chunk_prefix) >= first + width) return false;
-    old_keys.emplace(row.key);
-    each_entry(row.value(), [&](const Entry& entry) { entries.push_back(entry); });
-    return true;
-  });
+  int code =
+      rows.each(request_chunk_prefix, request_chunk_key(first), [&](std::string_view key, std::string_view chunk) {
+        if (number_in(key, request_chunk_prefix) >= first + width) return false;
+        old_keys.emplace(key);
+        each_entry(chunk, [&](const Entry& entry) { entries.push_back(entry); });
+        return true;
+      });
   if (code != 0) return code;
-  if (!is_intact) return load_all_requests(rows);  // a new checksum would hide the damage
   // The filter keeps the entries that expire now, because this batch may be aborted. A second round in one batch lacks them.
   if (new_merges_ < partition_count()) {
     auto filter = std::make_unique<Filter>();
@@ -179,12 +164,12 @@ int RequestIndex::merge(const Rows& rows, std::uint32_t partition, std::uint64_t
 /// Removes at most `count` of the oldest rows of the log, as far as all their entries are merged or have expired.
 int RequestIndex::trim_log(const Rows& rows, std::uint64_t time, std::size_t count) const {
   std::vector<std::string> keys;
-  int code = rows.each_stored(request_log_prefix, request_log_prefix, [&](const StoredRow& row) {
-    if (keys.size() == count || !row.is_intact()) return false;
+  int code = rows.each(request_log_prefix, [&](std::string_view key, std::string_view value) {
+    if (keys.size() == count) return false;
     bool is_needed = false;
-    if (number_in(row.key, request_log_prefix) + partition_count() > head_.merges + new_merges_)
-      each_entry(row.value(), [&](const Entry& entry) { is_needed = is_needed || entry.expires() > time; });
-    if (!is_needed) keys.emplace_back(row.key);
+    if (number_in(key, request_log_prefix) + partition_count() > head_.merges + new_merges_)
+      each_entry(value, [&](const Entry& entry) { is_needed = is_needed || entry.expires() > time; });
+    if (!is_needed) keys.emplace_back(key);
     return !is_needed;
   });
   for (const std::string& key : keys) code = code == 0 ? rows.remove(key) : code;
@@ -201,9 +186,8 @@ int RequestIndex::end_batch(const Rows& rows, std::uint64_t time, std::size_t re
   }
   progress.logged += added_.size();
   progress.changes += added_.size() + removed;
-  while (code == 0 && !has_all_ && progress.changes >= head_.changes_per_merge) {
+  while (code == 0 && progress.changes >= head_.changes_per_merge) {
     code = merge(rows, static_cast<std::uint32_t>((head_.merges + new_merges_) % partition_count()), time);
-    if (has_all_) break;
     ++new_merges_;
     progress = {.changes = progress.changes - head_.changes_per_merge};
   }
@@ -219,16 +203,13 @@ int RequestIndex::end_batch(const Rows& rows, std::uint64_t time, std::size_t re
 
 void RequestIndex::committed(std::uint64_t time) {
   committed_time_ = time;
-  for (; new_merges_ > 0; --new_merges_, ++head_.merges) {
-    if (!has_all_) partitions_[head_.merges % partition_count()].waiting = std::vector<Entry>();
-  }
+  for (; new_merges_ > 0; --new_merges_, ++head_.merges)
+    partitions_[head_.merges % partition_count()].waiting = std::vector<Entry>();
   progress_ = std::exchange(new_progress_, std::nullopt).value_or(progress_);
   added_.clear();
 }
 
 void RequestIndex::aborted() {
-  // load_all_requests() has not seen the rows that the batch had removed.
-  if (std::exchange(has_all_, false)) partitions_.clear();
   for (; !added_.empty() && !partitions_.empty(); added_.pop_back()) {
     std::vector<Entry>& partition = partitions_[partition_of(added_.back().hash)].waiting;
     const auto at = std::find(partition.rbegin(), partition.rend(), added_.back());

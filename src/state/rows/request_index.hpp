@@ -15,6 +15,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -41,6 +42,9 @@ class RequestIndex {
 
   explicit RequestIndex(const Head& head) : head_(head) {}
 
+  /// Returns a row of the log or a chunk whose times of expiry are changed. `change` must keep their order.
+  static std::string with_times(std::string_view row, const std::function<std::uint64_t(std::uint64_t)>& change);
+
   /// Appends the times after `time` at which a row of this id may expire.
   int find(const Rows& rows, std::string_view id, std::uint64_t time, std::vector<std::uint64_t>& times);
   int add(const Rows& rows, std::string_view id, std::uint64_t expires);
@@ -50,9 +54,6 @@ class RequestIndex {
   // One of these two must follow each batch.
   void committed(std::uint64_t time);
   void aborted();
-
-  /// Whether a row had a wrong checksum since the last call.
-  bool take_damage() noexcept { return std::exchange(found_damage_, false); }
 
  private:
   /// The time has two halves, so that an entry needs no padding.
@@ -94,7 +95,6 @@ class RequestIndex {
   std::uint32_t partition_of(std::uint32_t hash) const noexcept { return hash >> (32 - head_.partition_bits); }
   void keep(const Entry& entry);
   int load(const Rows& rows);
-  int load_all_requests(const Rows& rows);
   int merge(const Rows& rows, std::uint32_t partition, std::uint64_t time);
   int trim_log(const Rows& rows, std::uint64_t time, std::size_t count) const;
 
@@ -102,9 +102,6 @@ class RequestIndex {
   std::vector<Partition> partitions_;  ///< empty until the first use
   Progress progress_;
   std::uint64_t committed_time_ = 0;
-  /// After damage, memory has the entries of all requests, and the chunks are neither read nor written.
-  bool has_all_ = false;
-  bool found_damage_ = false;
   // Of the running batch:
   std::vector<Entry> added_;
   std::uint64_t new_merges_ = 0;

@@ -42,17 +42,18 @@ Error earlier_failure() {
                              "an earlier commit with this request id has failed, and has had no effect");
 }
 
-/// A row whose key was damaged keeps its place, so a search for the right key ends beside it. Returns LMDB's code.
-int find_damaged_neighbor(const Rows& rows, std::string_view key, StoredRow& row) {
-  int code = rows.get_previous(key, row);
-  if (code == 0 ? !row.is_intact() : code != MDB_NOTFOUND) return code;
-  bool is_damaged = false;
+/// A row whose key was damaged keeps its place, so a search for the right key ends beside it. Returns lmdb::wrong_row then, and
+/// otherwise MDB_NOTFOUND or another code of LMDB.
+int check_neighbors(const Rows& rows, std::string_view key) {
+  StoredRow previous;
+  int code = rows.get_previous(key, previous);
+  if (code != 0 && code != MDB_NOTFOUND) return code;
+  bool is_damaged = code == 0 && !previous.is_intact();
   code = rows.each_stored({}, key, [&](const StoredRow& next) {
-    row = next;
-    is_damaged = !next.is_intact();
+    is_damaged = is_damaged || !next.is_intact();
     return false;
   });
-  return code != 0 || is_damaged ? code : MDB_NOTFOUND;
+  return code != 0 ? code : is_damaged ? lmdb::wrong_row : MDB_NOTFOUND;
 }
 
 }  // namespace
@@ -90,21 +91,14 @@ int Requests::load(const Rows& rows) {
   if (code == 0 && !head) return lmdb::wrong_row;
   if (!head) index_.reset();
   if (head && !index_) index_.emplace(*head);
-  has_rows_by_id_ = !head;
-  code = rows.each_stored(request_prefix, request_prefix, [this](const StoredRow&) {
-    has_rows_by_id_ = true;
-    return false;
-  });
-  is_loaded_ = code == 0;
-  return code;
+  is_loaded_ = true;
+  return 0;
 }
 
 int Requests::create_index(const Rows& rows, const RequestIndex::Head& head) {
-  int code = load(rows);
-  if (code != 0 || index_) return code;
-  is_loaded_ = false;
-  code = rows.put(format_key, encode_format(request_index_format_version));
-  return code != 0 ? code : rows.put(request_index_key, head.encode());
+  if (const int code = load(rows); code != 0 || index_) return code;
+  index_.emplace(head);
+  return rows.put(request_index_key, head.encode());
 }
 
 int Requests::locate(const Rows& rows, std::string_view id, std::uint64_t time, StoredRow& row) {
@@ -115,10 +109,11 @@ int Requests::locate(const Rows& rows, std::string_view id, std::uint64_t time, 
   std::sort(candidates_.rbegin(), candidates_.rend());  // each retry may have left an entry, and the newest has the row
   for (const std::uint64_t expires : candidates_) {
     code = rows.get_stored(key_ = named_key(expires, id), row);
-    if (code == MDB_NOTFOUND) code = find_damaged_neighbor(rows, key_, row);
+    if (code == 0 && !row.is_intact()) code = lmdb::wrong_row;
+    if (code == MDB_NOTFOUND) code = check_neighbors(rows, key_);
     if (code != MDB_NOTFOUND) return code;
   }
-  return has_rows_by_id_ ? rows.get_stored(key_ = request_key(id), row) : MDB_NOTFOUND;
+  return MDB_NOTFOUND;
 }
 
 int Requests::entry_of(const Rows& rows, std::string_view id, std::uint64_t time, Index& entry) {
@@ -134,13 +129,6 @@ Result<std::optional<Result<Bytes>>> Requests::find(const Rows& rows, const Comm
   StoredRow row;
   const int code = locate(rows, command.request.id, time, row);
   if (code != 0 && code != MDB_NOTFOUND) return fail(lmdb::error_of(code, "read a request"));
-  if (code == 0 && !row.is_intact()) {
-    found_damage_ = true;
-    return std::optional<Result<Bytes>>(fail(
-        Errc::outcome_unknown,
-        "this request id was used before, but this member's record of it is damaged. Repeat the call with the same "
-        "id on another member, or after the repair"));
-  }
   const auto before = code == 0 ? decode_request(row.value()) : std::nullopt;
   if (code == 0 && !before) return fail(Errc::damaged, "the row of a request is malformed");
   if (!before || before->expires <= time) {
@@ -174,29 +162,12 @@ int Requests::store(const Rows& rows, const CommandPayload& command, Index index
   return insert(rows, command.request.id, request);
 }
 
-int Requests::remove_by_id(const Rows& rows, std::string_view id) {
-  std::string_view bytes;
-  const std::string key = request_key(id);
-  int code = rows.get(key, bytes);
-  if (code != 0) return code == MDB_NOTFOUND ? 0 : code;
-  const auto expired = decode_request(bytes);
-  FLOTILLA_ASSERT(expired.has_value());
-  code = write_expiries(rows);  // the old one may be among them
-  if (code == 0) code = rows.remove(expiry_key(expired->expires, expired->index));
-  return code != 0 ? code : rows.remove(key);
-}
-
 int Requests::insert(const Rows& rows, std::string_view id, const Request& request) {
-  int code = load(rows);
-  if (code == 0 && has_rows_by_id_) code = remove_by_id(rows, id);
+  int code = create_index(rows, {});
   if (code != 0) return code;
   const std::string row = encode(request);
   next_expiry_ = std::min(next_expiry_, request.expires);
   if (effects_ != nullptr) effects_->add(EffectOp::Kind::request, id, row);
-  if (!index_) {
-    unwritten_expiries_.emplace_back(expiry_key(request.expires, request.index), id);
-    return rows.put(request_key(id), row);
-  }
   code = index_->add(rows, id, request.expires);
   return code != 0 ? code : rows.put(named_key(request.expires, id), row);
 }
@@ -204,7 +175,7 @@ int Requests::insert(const Rows& rows, std::string_view id, const Request& reque
 int Requests::put(const Rows& rows, std::string_view id, const Request& request, std::uint64_t time) {
   StoredRow row;
   int code = locate(rows, id, time, row);
-  if (code == 0 && key_.starts_with(named_prefix)) code = rows.remove(key_);
+  if (code == 0) code = rows.remove(key_);
   return code == 0 || code == MDB_NOTFOUND ? insert(rows, id, request) : code;
 }
 
@@ -212,52 +183,36 @@ int Requests::prolong(const Rows& rows, const RequestName& name, std::uint64_t t
   if (name.until <= time) return 0;
   StoredRow row;
   const int code = locate(rows, name.id, time, row);
-  if (code != 0 || !row.is_intact()) return code;  // a new checksum would hide the damage
+  if (code != 0) return code;
   Request request = decode_request(row.value()).value();
   if (name.until <= request.expires) return 0;
   request.expires = name.until;
   return put(rows, name.id, request, time);
 }
 
-int Requests::write_expiries(const Rows& rows) {
-  int code = 0;
-  for (const auto& [key, id] : unwritten_expiries_) code = code == 0 ? rows.put(key, id) : code;
-  unwritten_expiries_.clear();
-  return code;
-}
-
-/// Removes at most `count` expired requests, and subtracts them from it. The keys with `prefix` begin with the time of expiry.
-int Requests::remove_expired(const Rows& rows, std::string_view prefix, std::uint64_t time, std::size_t& count) {
+/// Removes at most `count` expired requests, and sets `count` to their number.
+int Requests::remove_expired(const Rows& rows, std::uint64_t time, std::size_t& count) {
   std::vector<std::string> keys;
-  int code = rows.each_stored(prefix, prefix, [&](const StoredRow& row) {
-    if (!row.is_intact()) return found_damage_ = true;  // its request may not have expired
-    const std::uint64_t expires = id_of_key(row.key.substr(0, prefix.size() + 8), prefix).value_or(0);
-    if (time < expires || count == 0) {
-      next_expiry_ = std::min(next_expiry_, expires);
+  next_expiry_ = never;
+  int code = rows.each(named_prefix, [&](std::string_view key, std::string_view) {
+    const std::uint64_t expires = id_of_key(key.substr(0, named_prefix.size() + 8), named_prefix).value_or(0);
+    if (time < expires || keys.size() == count) {
+      next_expiry_ = expires;
       return false;
     }
-    --count;
-    if (prefix == expiry_prefix) keys.push_back(request_key(row.value()));
-    keys.emplace_back(row.key);
+    keys.emplace_back(key);
     return true;
   });
   for (const std::string& key : keys) code = code == 0 ? rows.remove(key) : code;
-  if (prefix == expiry_prefix && index_ && !keys.empty()) is_loaded_ = false;  // these may have been the last ones
+  count = keys.size();
   return code;
 }
 
 int Requests::end_batch(const Rows& rows, std::uint64_t time, std::size_t count) {
-  int code = write_expiries(rows);
-  if (code == 0) code = load(rows);
-  std::size_t removed = 0;
-  if (code == 0 && time >= next_expiry_) {
-    next_expiry_ = never;
-    if (has_rows_by_id_) code = remove_expired(rows, expiry_prefix, time, count);
-    removed = count;
-    if (code == 0 && index_) code = remove_expired(rows, named_prefix, time, count);
-    removed -= count;
-  }
-  return code == 0 && index_ ? index_->end_batch(rows, time, removed) : code;
+  int code = load(rows);
+  const bool removes = code == 0 && time >= next_expiry_;
+  if (removes) code = remove_expired(rows, time, count);
+  return code == 0 && index_ ? index_->end_batch(rows, time, removes ? count : 0) : code;
 }
 
 void Requests::committed(std::uint64_t time) {
@@ -266,7 +221,6 @@ void Requests::committed(std::uint64_t time) {
 
 void Requests::aborted() {
   if (index_) index_->aborted();
-  unwritten_expiries_.clear();
   next_expiry_ = 0;
   is_loaded_ = false;
 }

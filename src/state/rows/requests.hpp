@@ -7,8 +7,7 @@
 // Whether a request is still remembered depends only on the time of the log, not on whether its row was already
 // removed. So all members decide in the same way, although each removes expired rows at its own pace.
 //
-// A database of format 8 stores the rows in the order of their expiry, so that new ones share pages whatever their ids look like,
-// and finds them through a RequestIndex. Earlier formats store them by id. Such rows stay valid when the format changes.
+// The rows are stored in the order of their expiry, so that new ones share pages whatever their ids look like. A RequestIndex finds them.
 //
 // Thread: apply.
 #pragma once
@@ -51,7 +50,7 @@ class Requests {
   static constexpr std::size_t removed_per_sweep = 256;
 
   /// Returns the result of an earlier call of the same request, or `timeout` after RequestName::until. Returns nullopt
-  /// if the command must run. If the row is damaged, the result is outcome_unknown.
+  /// if the command must run.
   /// `time` is the log time of the entry. Errors: damaged, or an error of LMDB. Requires: the request has a name.
   Result<std::optional<Result<Bytes>>> find(const Rows& rows, const CommandPayload& command, std::uint64_t time,
                                             const EntryRules& rules = {});
@@ -65,11 +64,11 @@ class Requests {
   int put(const Rows& rows, std::string_view id, const Request& request, std::uint64_t time);
   /// Finds the entry that ran a request. Returns LMDB's code: MDB_NOTFOUND if the request is forgotten.
   int entry_of(const Rows& rows, std::string_view id, std::uint64_t time, Index& entry);
-  /// Gives the database format 8, unless it has that already. Returns LMDB's code.
+  /// Creates the index, unless it exists. Without this, the first request creates one whose seed is 0. Returns LMDB's code.
   int create_index(const Rows& rows, const RequestIndex::Head& head);
   /// Where put() records what it stores; nullptr: nowhere.
   void record_to(EffectRecorder* effects) noexcept { effects_ = effects; }
-  /// To be called at the end of each batch. Completes what put() has stored, and removes at most `count` expired requests.
+  /// To be called at the end of each batch. Completes the index, and removes at most `count` expired requests.
   /// Returns LMDB's code.
   int end_batch(const Rows& rows, std::uint64_t time, std::size_t count);
   // One of these two must follow each batch.
@@ -77,28 +76,20 @@ class Requests {
   void aborted();
   /// No request expires before this log time; 0 if unknown.
   std::uint64_t next_expiry() const noexcept { return next_expiry_; }
-  /// Whether a row had a wrong checksum since the last call.
-  bool take_damage() noexcept { return std::exchange(found_damage_, false) || (index_ && index_->take_damage()); }
 
  private:
   int load(const Rows& rows);
-  /// Finds the row of an id, which may be damaged or expired. Its key is valid until the next call.
+  /// Finds the row of an id, which may have expired. Its key is valid until the next call.
   int locate(const Rows& rows, std::string_view id, std::uint64_t time, StoredRow& row);
   /// Requires: the id has no row that has not expired.
   int insert(const Rows& rows, std::string_view id, const Request& request);
-  int remove_by_id(const Rows& rows, std::string_view id);
-  int write_expiries(const Rows& rows);
-  int remove_expired(const Rows& rows, std::string_view prefix, std::uint64_t time, std::size_t& count);
+  int remove_expired(const Rows& rows, std::uint64_t time, std::size_t& count);
 
-  bool is_loaded_ = false;  ///< whether the next two fields are up to date
+  bool is_loaded_ = false;  ///< whether the index is that of the database
   std::optional<RequestIndex> index_;
-  bool has_rows_by_id_ = true;
   std::string key_;
   std::vector<std::uint64_t> candidates_;
-  /// The rows that list the batch's requests by expiry. Written in turn with the requests, each would need a search from the root.
-  std::vector<std::pair<std::string, std::string>> unwritten_expiries_;
   std::uint64_t next_expiry_ = 0;
-  bool found_damage_ = false;
   EffectRecorder* effects_ = nullptr;
 };
 

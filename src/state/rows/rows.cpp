@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include "base/codec.hpp"
-#include "base/crc32c.hpp"
 #include "engine/lmdb/writes.hpp"
 #include "state/values/decision.hpp"
 #include "state/values/payload.hpp"
@@ -27,30 +26,7 @@ std::string id_key(std::string_view prefix, std::uint64_t id) {
   return key;
 }
 
-/// Every build must be able to read the row `format`, so that row has no checksum.
-std::size_t checksum_bytes(std::string_view key) {
-  return key == format_key ? 0 : sizeof(std::uint32_t);
-}
-
-std::uint32_t row_checksum(std::string_view key, std::string_view value) {
-  return crc32c(value, crc32c(key));
-}
-
 }  // namespace
-
-std::string_view StoredRow::value() const {
-  return bytes.substr(0, bytes.size() - std::min(bytes.size(), checksum_bytes(key)));
-}
-
-bool StoredRow::is_intact() const {
-  if (checksum_bytes(key) == 0) return true;
-  if (bytes.size() < checksum_bytes(key)) return false;
-  return row_checksum(key, value()) == get_fixed<std::uint32_t>(bytes.data() + value().size());
-}
-
-bool StoredRow::is_usable() const {
-  return key.starts_with(table_prefix) || is_request_row(key) || key.starts_with(timer_prefix) || is_intact();
-}
 
 std::string table_key(std::string_view name) {
   return std::string(table_prefix).append(name);
@@ -62,16 +38,6 @@ std::string session_key(std::uint64_t session) {
 
 std::string node_key(NodeId node_id) {
   return id_key(node_prefix, node_id.value);
-}
-
-std::string request_key(std::string_view id) {
-  return std::string(request_prefix).append(id);
-}
-
-std::string expiry_key(std::uint64_t expires, Index index) {
-  std::string key = id_key(expiry_prefix, expires);
-  append_ordered(key, index.value);
-  return key;
 }
 
 std::string named_key(std::uint64_t expires, std::string_view id) {
@@ -93,8 +59,7 @@ std::string request_chunk_key(std::uint64_t last_hash) {
 }
 
 bool is_request_row(std::string_view key) {
-  constexpr std::array prefixes{request_prefix,     expiry_prefix,        named_prefix,
-                                request_log_prefix, request_chunk_prefix, caveat_prefix};
+  constexpr std::array prefixes{named_prefix, request_log_prefix, request_chunk_prefix, caveat_prefix};
   return std::ranges::any_of(prefixes, [key](std::string_view prefix) { return key.starts_with(prefix); });
 }
 
@@ -122,11 +87,18 @@ std::string encode_format(std::uint32_t version) {
   return out;
 }
 
-std::optional<std::uint32_t> decode_format(std::string_view bytes) {
-  Decoder in(bytes);
-  const std::uint32_t version = in.u32();
-  if (!in.ok()) return std::nullopt;  // a later version may have more fields
-  return version;
+Result<void> check_format(std::string_view stored) {
+  // Earlier formats have only the version. Later ones may have more fields, but keep the checksum.
+  const bool is_earlier = stored.size() == sizeof format_version;
+  if (!is_earlier && !has_right_checksum(format_key, stored))
+    return fail(lmdb::error_of(lmdb::wrong_row, "read the format"));
+  const std::uint32_t version = Decoder(stored).u32();
+  if (version == format_version && !is_earlier) return {};
+  return fail(Errc::version_unsupported,
+              fmt::format("the database has format {}, but this build uses {}; nothing was changed. {}", version,
+                          format_version,
+                          version < format_version ? "A member of this version converts it when it starts"
+                                                   : "Use a build that reads this format"));
 }
 
 std::string encode(const TableRow& row) {
@@ -207,9 +179,8 @@ std::optional<MemberRow> decode_node(std::string_view bytes) {
 }
 
 int Rows::put(std::string_view key, std::string_view value) const {
-  std::array<char, sizeof(std::uint32_t)> checksum{};
-  put_fixed(checksum.data(), row_checksum(key, value));
-  return pairs().write(dbi_, TableKind::plain, {false, key, value, {checksum.data(), checksum_bytes(key)}}, nullptr);
+  const PairChecksum checksum(key, value);
+  return pairs().write(dbi_, TableKind::plain, {false, key, value, checksum.bytes()}, nullptr);
 }
 
 int Rows::get_stored(std::string_view key, StoredRow& row) const {
@@ -232,19 +203,9 @@ int Rows::get_previous(std::string_view key, StoredRow& row) const {
 int Rows::get(std::string_view key, std::string_view& value) const {
   StoredRow row;
   if (const int code = get_stored(key, row); code != 0) return code;
-  if (!row.is_usable()) return lmdb::wrong_row;
+  if (!row.is_intact()) return lmdb::wrong_row;
   value = row.value();
   return 0;
-}
-
-int Rows::accept_damage() const {
-  std::vector<std::pair<std::string, std::string>> damaged;
-  int code = each_stored({}, {}, [&](const StoredRow& row) {
-    if (!row.is_intact()) damaged.emplace_back(row.key, row.value());
-    return true;
-  });
-  for (const auto& [key, value] : damaged) code = code == 0 ? put(key, value) : code;
-  return code;
 }
 
 int Rows::remove(std::string_view key) const {
@@ -254,16 +215,6 @@ int Rows::remove(std::string_view key) const {
 
 Result<Applied> read_applied(const GetRow& get) {
   std::string_view bytes;
-  if (const int code = get(format_key, bytes); code != 0) {
-    return fail(lmdb::error_of(code, "read the format row"));
-  }
-  const auto version = decode_format(bytes);
-  if (version < format_version || version > request_index_format_version) {
-    return fail(Errc::version_unsupported,
-                fmt::format("the database has format {}, but this build reads only {} to {}; nothing was changed. Use "
-                            "a build that reads this format",
-                            version.value_or(0), format_version, request_index_format_version));
-  }
   if (const int code = get(applied_key, bytes); code != 0) {
     return fail(lmdb::error_of(code, "read the applied row"));
   }
@@ -295,6 +246,15 @@ Result<Applied> read_applied(const GetRow& get) {
     return fail(lmdb::error_of(code, "read the row of the decisions"));
   }
   return applied;
+}
+
+Result<Applied> read_applied(const Rows& rows) {
+  StoredRow format;
+  if (const int code = rows.get_stored(format_key, format); code != 0)
+    return fail(lmdb::error_of(code, "read the format row"));
+  return check_format(format.bytes).and_then([&] {
+    return read_applied([&](std::string_view key, std::string_view& value) { return rows.get(key, value); });
+  });
 }
 
 Result<std::shared_ptr<const StoredSchema>> read_schema(const Rows& rows) {

@@ -12,6 +12,7 @@
 
 #include "engine/lmdb/lmdb.hpp"
 #include "engine/pairs/lmdb_pairs.hpp"
+#include "engine/pairs/pair_checksum.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/txn.hpp"
 #include "flotilla/types.hpp"
@@ -22,10 +23,8 @@ namespace flotilla::state {
 
 class StoredSchema;
 
-/// The format until the first session is applied. Earlier releases have also written 6 and 7 (FORMAT.md#the-database).
-inline constexpr std::uint32_t format_version = 5;
-/// The format of a database that has a request index. It includes all of the others.
-inline constexpr std::uint32_t request_index_format_version = 8;
+/// The only format that the engine reads. src/convert converts the earlier ones.
+inline constexpr std::uint32_t format_version = 9;
 
 inline constexpr std::string_view format_key = "format";
 inline constexpr std::string_view applied_key = "applied";
@@ -36,8 +35,6 @@ inline constexpr std::string_view request_index_key = "request index";
 inline constexpr std::string_view table_prefix = "table/";
 inline constexpr std::string_view session_prefix = "session/";
 inline constexpr std::string_view node_prefix = "node/";
-inline constexpr std::string_view request_prefix = "request/";
-inline constexpr std::string_view expiry_prefix = "expiry/";
 inline constexpr std::string_view named_prefix = "named/";
 inline constexpr std::string_view request_log_prefix = "named log/";
 inline constexpr std::string_view request_chunk_prefix = "named chunk/";
@@ -51,13 +48,11 @@ std::string table_key(std::string_view name);
 /// In keys, an id is eight bytes with the highest byte first. So rows are sorted by id.
 std::string session_key(std::uint64_t session);
 std::string node_key(NodeId node_id);
-std::string request_key(std::string_view id);
 /// These keys sort in the order in which requests expire.
-std::string expiry_key(std::uint64_t expires, Index index);
 std::string named_key(std::uint64_t expires, std::string_view id);
 std::string request_log_key(std::uint64_t merges, std::uint64_t number);
 std::string request_chunk_key(std::uint64_t last_hash);
-/// Whether this is one of the rows that there are for each request, in any format.
+/// Whether this is one of the rows that there are for each request.
 bool is_request_row(std::string_view key);
 std::string caveat_key(Index index);
 /// These keys sort in the order in which timers are due. `number` distinguishes the timers that one entry began.
@@ -66,7 +61,8 @@ std::string timer_key(std::uint64_t due, Index index, std::uint64_t number);
 std::optional<std::uint64_t> id_of_key(std::string_view key, std::string_view prefix);
 
 std::string encode_format(std::uint32_t version = format_version);
-std::optional<std::uint32_t> decode_format(std::string_view bytes);
+/// `stored` is the whole row `format`, which may have any version. Errors: version_unsupported, damaged.
+Result<void> check_format(std::string_view stored);
 
 struct TableRow {
   TableKind kind = TableKind::plain;
@@ -109,11 +105,8 @@ struct StoredRow {
   std::string_view key;
   std::string_view bytes;
 
-  std::string_view value() const;
-  bool is_intact() const;
-  /// Whether Rows::get() and Rows::each() return this row. They do not check the rows of tables, requests and timers, which
-  /// are verified together with the application's tables. All other rows must be intact.
-  bool is_usable() const;
+  std::string_view value() const { return without_checksum(bytes); }
+  bool is_intact() const { return has_right_checksum(key, bytes); }
 };
 
 /// The reserved table in one transaction. All functions return LMDB's code.
@@ -125,26 +118,29 @@ class Rows {
 
   /// Requires: neither view points into the database.
   int put(std::string_view key, std::string_view value) const;
-  /// MDB_NOTFOUND if the row does not exist.
+  /// MDB_NOTFOUND if the row does not exist, and lmdb::wrong_row if it is damaged.
   int get(std::string_view key, std::string_view& value) const;
   int get_stored(std::string_view key, StoredRow& row) const;
   /// Finds the last row before this key. MDB_NOTFOUND if there is none.
   int get_previous(std::string_view key, StoredRow& row) const;
-  /// Gives each damaged row the checksum of what it now contains.
-  int accept_damage() const;
   /// Succeeds if the row does not exist.
   int remove(std::string_view key) const;
   /// Calls visit(key, value) for all rows whose keys begin with `prefix`, in order, until it returns false.
   template <class Visit>
   int each(std::string_view prefix, Visit visit) const {
-    bool is_usable = true;
-    const int code = each_stored(prefix, prefix, [&](const StoredRow& row) {
-      is_usable = row.is_usable();
-      return is_usable && visit(row.key, row.value());
-    });
-    return is_usable ? code : lmdb::wrong_row;
+    return each(prefix, prefix, visit);
   }
-  /// Like each(), but begins with the key `from`, checks nothing, and calls visit(StoredRow).
+  /// The same from the key `from` on.
+  template <class Visit>
+  int each(std::string_view prefix, std::string_view from, Visit visit) const {
+    bool is_intact = true;
+    const int code = each_stored(prefix, from, [&](const StoredRow& row) {
+      is_intact = row.is_intact();
+      return is_intact && visit(row.key, row.value());
+    });
+    return is_intact ? code : lmdb::wrong_row;
+  }
+  /// Like each(), but checks nothing, and calls visit(StoredRow). A damaged database must still open, so that it can be repaired.
   template <class Visit>
   int each_stored(std::string_view prefix, std::string_view from, Visit visit) const {
     return pairs().each(dbi_, from, [&](const KeyValue& pair) {
@@ -163,11 +159,10 @@ class Rows {
 /// Finds a row. Returns MDB_NOTFOUND if it does not exist.
 using GetRow = std::function<int(std::string_view key, std::string_view& value)>;
 
-/// Reads the rows `format`, `applied`, `configuration`, `versions` and `decided`. Errors: version_unsupported, damaged, or an error of LMDB.
+/// Reads the rows `applied`, `configuration`, `versions` and `decided`. Errors: damaged, or an error of LMDB.
 Result<Applied> read_applied(const GetRow& get);
-inline Result<Applied> read_applied(const Rows& rows) {
-  return read_applied([&](std::string_view key, std::string_view& value) { return rows.get(key, value); });
-}
+/// The same after check_format().
+Result<Applied> read_applied(const Rows& rows);
 /// Reads the stored schema; nullptr if there is none. Errors: damaged, or an error of LMDB.
 Result<std::shared_ptr<const StoredSchema>> read_schema(const Rows& rows);
 

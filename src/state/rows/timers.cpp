@@ -2,6 +2,7 @@
 
 #include "base/codec.hpp"
 #include "commands/command_label.hpp"
+#include "flotilla/detail/cause.hpp"
 #include "state/values/payload.hpp"
 
 namespace flotilla::state {
@@ -89,7 +90,8 @@ Result<DueTimers> due_timers(const Rows& rows, std::uint64_t time, std::string_v
   };
   const int code = each_timer(rows, from.empty() ? timer_prefix : from, visit);
   if (code == lmdb::wrong_row) {
-    return fail(Errc::damaged, "a timer has changed on the disk, so this member starts no more timers");
+    return fail(Errc::damaged, "a timer has changed on the disk, so this member starts no more timers",
+                detail::Cause::wrong_checksum);
   }
   if (code != 0) return fail(lmdb::error_of(code, "read the timers"));
   return due;

@@ -189,8 +189,7 @@ Result<detail::ReadTxnStateOwner> Database::begin_read(std::shared_ptr<Database>
   }
   FLOTILLA_ASSERT(reader->database_ == nullptr);
   place.keep();
-  const MDB_dbi reserved = database->environment_->reserved();
-  reader->begin(std::move(database), reserved);
+  reader->begin(std::move(database));
   return detail::ReadTxnStateOwner(reader.release());
 }
 

@@ -13,6 +13,7 @@
 
 #include "base/assert.hpp"
 #include "base/codec.hpp"
+#include "engine/lmdb/catalog.hpp"
 #include "engine/lmdb/lock_file.hpp"
 #include "engine/lmdb/space.hpp"
 #include "files/inode.hpp"
@@ -76,7 +77,7 @@ Result<lmdb::Env> open_env(const EnvironmentOptions& options) {
   lmdb::Env env(raw);
   int code = mdb_env_set_mapsize(raw, map_size);
   if (code == 0) code = mdb_env_set_maxreaders(raw, options.readers_max + reserved_readers);
-  if (code == 0) code = mdb_env_set_maxdbs(raw, static_cast<MDB_dbi>(tables_max + 1));
+  if (code == 0) code = mdb_env_set_maxdbs(raw, named_tables_max);
   // MDB_NORDAHEAD: read-ahead would leave the file in large pieces in the page cache. Every later write of a page would
   // then take three times as long; see extend().
   constexpr unsigned flags = MDB_NOTLS | MDB_NORDAHEAD | MDB_NOSYNC;
@@ -134,7 +135,7 @@ Result<void> take_back(const EnvironmentOptions& options, const Checkpoint& chec
     if (!content && content.error() == Errc::damaged && checkpoint.copy != 0)
       return damaged_copy(content.error().message(), content.error());
     if (!content) return fail(content.error());
-    if (auto sound = check_checksums(content->damaged_tables); !sound) damage = sound.error();
+    if (auto sound = check_pairs(*content); !sound) damage = sound.error();
     if (*marked && !damage) {
       if (auto removed = options.files->remove(damage_marker(options.directory)); !removed) return removed;
     }
@@ -191,11 +192,13 @@ Result<std::shared_ptr<Environment>> Environment::open(const EnvironmentOptions&
   return opened;
 }
 
+void Environment::note_damage(const Error& damage) const {
+  const std::lock_guard lock(damage_mutex_);
+  if (!damage_) damage_ = damage;
+}
+
 void Environment::record_damage(const Error& damage) const {
-  {
-    const std::lock_guard lock(damage_mutex_);
-    if (!damage_) damage_ = damage;
-  }
+  note_damage(damage);
   const std::filesystem::path marker = damage_marker(directory());
   if (files().exists(marker).value_or(false)) return;
   static_cast<void>(files::write_file_durably(files(), marker, ""));

@@ -22,7 +22,7 @@
 
 namespace flotilla::state {
 
-/// Number of finished read transactions that are kept for reuse. Each has about 50 KB and a slot in the reader table.
+/// Number of finished read transactions that are kept for reuse. Each has about 100 KB and a slot in the reader table.
 inline constexpr unsigned idle_readers_max = 64;
 
 /// The file that Environment::verify_at_next_open() creates.
@@ -138,6 +138,8 @@ class Environment {
   /// Records that a check has found this database damaged. The first report stays. The next open() checks all
   /// pages, however large the file is, unless the disk is too full for the marker.
   void record_damage(const Error& damage) const;
+  /// The same without the marker. A reader may outlive the member, and so must not touch its files.
+  void note_damage(const Error& damage) const;
   std::optional<Error> damage() const;
 
  private:

@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "engine/pairs/checked_pairs.hpp"
 #include "state/rows/checksums.hpp"
 #include "state/txn/database.hpp"
 
@@ -59,11 +60,14 @@ void IncrementalScrub::track_changes() {
 
 Result<void> IncrementalScrub::sum(Step& step) {
   if (from_.empty()) sum_ = 0;
-  int code = step.pairs.fastest().each(step.passed.table, from_, [&](const KeyValue& pair) {
+  const auto catalog = step.database->catalog();
+  CheckedPairs pairs(step.pairs.fastest(), *catalog);
+  int code = pairs.each(step.passed.table, from_, [&](const KeyValue& pair) {
     const bool is_inside = step.passed.contain(step.passed.table, pair.first);
     if (is_inside) sum_ += checksum_of({pair.first, pair.second});
     return is_inside;
   });
+  if (code == lmdb::wrong_pair) return fail(damaged_pair(pairs.damaged_table(), pairs.damaged_key()));
   std::string_view bytes;
   if (code == 0) code = Rows(step.pairs, step.database->environment().reserved()).get(table_key(tables_.back()), bytes);
   if (code != 0) return fail(lmdb::error_of(code, "check a table"));

@@ -13,6 +13,7 @@
 #include <unordered_map>
 #include <unordered_set>
 
+#include "engine/lmdb/catalog.hpp"
 #include "engine/lmdb/lmdb.hpp"
 #include "flotilla/txn.hpp"
 
@@ -49,7 +50,7 @@ class KeptViews {
   const std::size_t large_bytes_;     ///< a value of this size or more has pages of its own
   std::uint64_t writes_ = 0;          ///< in this LMDB transaction; may count too many
   std::uint64_t earlier_writes_ = 0;  ///< the same before the running command
-  std::bitset<tables_max + 3> changed_tables_;
+  std::bitset<handles_max> changed_tables_;
   /// How many large values of each size were stored. Sizes share a counter, which only causes more copies.
   std::array<std::uint32_t, 509> large_puts_{};
   std::unordered_set<std::size_t> large_keys_;  ///< hashes of the keys under which large values were stored

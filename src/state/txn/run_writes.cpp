@@ -29,11 +29,10 @@ void WriteTxnState::add_entry(MDB_dbi dbi, std::string_view key, std::string_vie
 }
 
 state::runs::RunSet WriteTxnState::runs_of(MDB_dbi dbi) {
-  return {txn_, dbi, [this, dbi](std::string_view key, std::optional<std::string_view> value) {
+  return {pairs(), dbi, [this, dbi](std::string_view key, std::optional<std::string_view> value) {
             before_write();
             wrote_ = true;
-            const int code = txn_.write(dbi, TableKind::plain, {!value, key, value}, this);
-            if (value) checksums_.add(dbi, key, {key, *value});
+            const int code = write_pair(dbi, TableKind::plain, {!value, key, value});
             kept_.changed(dbi, key, value.value_or("").size());
             return code;
           }};

@@ -44,22 +44,31 @@ detail::WriteTxnState& running_beyond_tables() {
 /// For functions whose result has no room for an error. The command fails with it even if it catches the exception.
 template <class T>
 T value_or_throw(Result<T> done) {
-  if (!done) throw std::runtime_error(done.error().message());
+  if (!done) {
+    running().throw_fault();
+    throw std::runtime_error(done.error().message());
+  }
   return std::move(*done);
 }
 
-std::vector<ReadTxn::Timer> list_timers(detail::TxnState& txn, MDB_dbi reserved, std::size_t count_max,
-                                        std::string_view after) {
+std::vector<ReadTxn::Timer> list_timers(detail::TxnState& txn, std::size_t count_max, std::string_view after) {
   if (txn.query() != nullptr) txn.query()->read_unreported();
   std::vector<ReadTxn::Timer> timers;
-  const int code = txn.fault() ? 0 : state::list_timers(state::Rows(txn.pairs(), reserved), count_max, after, timers);
+  const int code = txn.fault() ? 0 : state::list_timers(txn.rows(), count_max, after, timers);
   if (code != 0) txn.fault(code, "list the timers");
+  txn.throw_fault();
   return timers;
+}
+
+std::optional<std::string_view> find_value(detail::TxnState& txn, unsigned handle, std::string_view key) {
+  const auto value = txn.get_in(handle, key);
+  if (!value) txn.throw_fault();
+  return value;
 }
 
 /// Finds a value for a command.
 std::optional<std::string_view> get_counted(detail::TxnState& txn, unsigned handle, std::string_view key) {
-  const auto value = txn.get_in(handle, key);
+  const auto value = find_value(txn, handle, key);
   txn.reads().add_or_throw(search, value ? key.size() + value->size() : 0);
   return value;
 }
@@ -70,6 +79,8 @@ std::optional<std::string> to_owned(std::optional<std::string_view> view) {
 }
 
 }  // namespace
+
+ReadError::ReadError(Error error) : std::runtime_error(error.message()), error_(std::move(error)) {}
 
 // --- Cursor
 
@@ -254,7 +265,12 @@ TableKind Table::kind() const noexcept {
 std::optional<std::string_view> Table::get(std::string_view key) const {
   detail::TxnState& state = txn();
   if (state.query() != nullptr) state.query()->read_key(handle_, key);
-  if (!in_command_) return static_cast<detail::ReadTxnState&>(state).get_in(handle_, key);
+  if (!in_command_) {
+    auto& reader = static_cast<detail::ReadTxnState&>(state);
+    const auto value = reader.get_in(handle_, key);
+    if (!value) reader.throw_fault();
+    return value;
+  }
   const auto value = get_counted(state, handle_, key);
   if (!value) return std::nullopt;
   return state.keep(handle_, key, *value);
@@ -265,15 +281,17 @@ bool Table::contains(std::string_view key) const {
   detail::TxnState& state = txn();
   if (state.query() != nullptr) state.query()->read_key(handle_, key);
   state.reads().add_or_throw(search, 0);
-  return state.get_in(handle_, key).has_value();  // without the copy that get() may make
+  return find_value(state, handle_, key).has_value();  // without the copy that get() may make
 }
 
 bool Table::contains(std::string_view key, std::string_view value) const {
   detail::TxnState& state = txn();
   if (state.query() != nullptr) state.query()->read_key(handle_, key);
   if (in_command_) state.reads().add_or_throw(search, key.size() + value.size());
-  if (kind_ == TableKind::plain) return state.get_in(handle_, key) == value;
-  return state.contains_pair(state.dbi(handle_), key, value);
+  if (kind_ == TableKind::plain) return find_value(state, handle_, key) == value;
+  const bool exists = state.contains_pair(state.dbi(handle_), key, value);
+  state.throw_fault();
+  return exists;
 }
 
 Cursor Table::cursor() const {
@@ -316,7 +334,9 @@ std::uint64_t Table::size() const {
   detail::TxnState& state = txn();
   if (state.query() != nullptr) state.query()->read_table(handle_);
   if (in_command_) state.reads().add_or_throw(search, 0);
-  return state.size_of(handle_);
+  const std::uint64_t size = state.size_of(handle_);
+  state.throw_fault();
+  return size;
 }
 
 KeptValue::KeptValue(const View& found) : copy_(found ? std::make_shared<const Bytes>(*found) : nullptr) {
@@ -409,7 +429,7 @@ std::vector<std::string> ReadTxn::tables() const {
 }
 
 std::vector<ReadTxn::Timer> ReadTxn::timers(std::size_t count_max, std::string_view after) const {
-  return list_timers(state(), state().database().environment().reserved(), count_max, after);
+  return list_timers(state(), count_max, after);
 }
 
 Index ReadTxn::index() const {
@@ -465,7 +485,7 @@ bool WriteTxn::cancel(std::string_view timer) {
 }
 
 std::vector<ReadTxn::Timer> WriteTxn::timers(std::size_t count_max, std::string_view after) const {
-  auto timers = list_timers(running(), running().reserved(), count_max, after);
+  auto timers = list_timers(running(), count_max, after);
   running().reads().add_or_throw(search + timers.size(), 0);
   return timers;
 }

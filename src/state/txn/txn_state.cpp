@@ -9,6 +9,7 @@
 #include "base/assert.hpp"
 #include "engine/runs/run_cursor.hpp"
 #include "flotilla/detail/applied_time.hpp"
+#include "state/copies/content.hpp"
 #include "state/rows/rows.hpp"
 #include "state/txn/database.hpp"
 
@@ -45,22 +46,20 @@ void TxnState::report_runs() const noexcept {
 [[gnu::noinline]] void TxnState::fault(int code, std::string_view doing) {
   FLOTILLA_ASSERT(code != 0);
   if (fault_) return;
-  fault_ = state::lmdb::error_of(code, doing);
+  fault_ = code == state::lmdb::wrong_pair ? state::damaged_pair(checked_.damaged_table(), checked_.damaged_key())
+                                           : state::lmdb::error_of(code, doing);
+  if (code == state::lmdb::wrong_pair || code == state::lmdb::wrong_row) environment_->note_damage(*fault_);
   fault_code_ = code;
   for (CursorState* cursor = cursors_; cursor != nullptr; cursor = cursor->next_cursor_)
     cursor->ahead_.last = cursor->ahead_.present;
 }
 
-std::optional<std::string_view> TxnState::get(MDB_dbi dbi, std::string_view key) {
-  return get(*pairs_, dbi, key);
+state::Rows TxnState::rows() const noexcept {
+  return {*stored_, environment_->reserved()};
 }
 
-std::optional<std::string_view> TxnState::get_entry(MDB_dbi dbi, std::string_view key) {
-  state::runs::RunPairs entries(*pairs_, added_entries(dbi));
-  return get(entries, dbi, key);
-}
-
-std::optional<std::string_view> TxnState::get(state::Pairs& pairs, MDB_dbi dbi, std::string_view key) {
+template <class Pairs>
+std::optional<std::string_view> TxnState::get(Pairs& pairs, MDB_dbi dbi, std::string_view key) {
   if (dbi == 0 || fault_ || !key_fits(key)) return std::nullopt;
   std::string_view value;
   const int code = pairs.get(dbi, key, value);
@@ -69,20 +68,29 @@ std::optional<std::string_view> TxnState::get(state::Pairs& pairs, MDB_dbi dbi, 
   return std::nullopt;
 }
 
+std::optional<std::string_view> TxnState::get(MDB_dbi dbi, std::string_view key) {
+  return get(checked_, dbi, key);
+}
+
+std::optional<std::string_view> TxnState::get_entry(MDB_dbi dbi, std::string_view key) {
+  state::runs::RunPairs entries(checked_, added_entries(dbi));
+  return get(entries, dbi, key);
+}
+
 bool TxnState::contains_pair(MDB_dbi dbi, std::string_view key, std::string_view value) {
   if (dbi == 0 || fault_ || !key_fits(key) || !duplicate_fits(value)) return false;
-  const int code = pairs_->find_pair(dbi, {key, value});
+  const int code = checked_.find_pair(dbi, {key, value});
   if (code != 0 && code != MDB_NOTFOUND) fault(code, "get a pair");
   return code == 0;
 }
 
 std::uint64_t TxnState::size(MDB_dbi dbi) {
-  return size(*pairs_, dbi);
+  return size(checked_, dbi);
 }
 
 std::uint64_t TxnState::size_of(unsigned handle) {
   if ((handle & runs_bit) == 0) return size(dbi(handle));
-  state::runs::RunPairs entries(*pairs_, added_entries(dbi(handle)));
+  state::runs::RunPairs entries(checked_, added_entries(dbi(handle)));
   return size(entries, dbi(handle));
 }
 
@@ -94,6 +102,11 @@ std::uint64_t TxnState::size(state::Pairs& pairs, MDB_dbi dbi) {
     return 0;
   }
   return count;
+}
+
+Result<ReadTxn> for_application(Result<ReadTxn> txn) {
+  if (txn) ReadTxnState::of(*txn).set_throwing(true);
+  return txn;
 }
 
 // --- ReadTxnState
@@ -134,22 +147,24 @@ void ReadTxnState::Retire::operator()(ReadTxnState* state) const noexcept {
   state->older_ = std::exchange(retired().first, state);
 }
 
-void ReadTxnState::begin(std::shared_ptr<state::Database> database, MDB_dbi reserved) noexcept {
+void ReadTxnState::begin(std::shared_ptr<state::Database> database) noexcept {
   fault_.reset();
   fault_code_ = 0;
   applied_.reset();
   is_shared_ = false;
   fork_generation_ = fork_generation();
-  reserved_ = reserved;
-  pairs_ = &merged_.fastest();
+  set_throwing(false);
+  read_from(merged_.fastest(), database->environment());
   database_ = std::move(database);
 }
 
 DigestAt ReadTxnState::applied() {
   if (!applied_) {
     state::AppliedRow row;
-    const state::StoredRow stored{state::applied_key, get(reserved_, state::applied_key).value_or("")};
-    if (stored.is_intact() && state::decode_applied(stored.value(), row)) applied_ = DigestAt{row.index, row.digest};
+    std::string_view bytes;
+    if (const int code = rows().get(state::applied_key, bytes); code != 0) fault(code, "read the applied row");
+    if (state::decode_applied(bytes, row)) applied_ = DigestAt{row.index, row.digest};
+    if (!applied_) throw_fault();
     applied_time_ = applied_ ? row.time : 0;
   }
   return applied_.value_or(DigestAt());
@@ -276,6 +291,7 @@ std::span<const KeyValue> CursorState::run_on(bool backward) {
   valid_ = code == 0;
   if (!valid_) {
     backward ? went_down(key_, false) : went_up(key_, false);
+    txn_->throw_fault();
     return {};
   }
   if (txn_->query() != nullptr) txn_->query()->count_reads(run.size());

@@ -19,6 +19,7 @@
 #include "engine/buffer/merged_pairs.hpp"
 #include "engine/lmdb/catalog.hpp"
 #include "engine/lmdb/lmdb.hpp"
+#include "engine/pairs/checked_pairs.hpp"
 #include "engine/pairs/pairs.hpp"
 #include "flotilla/txn.hpp"
 #include "state/txn/query_scope.hpp"
@@ -27,6 +28,8 @@
 
 namespace flotilla::state {
 class Database;
+class Environment;
+class Rows;
 namespace runs {
 class Entries;
 class RunSet;
@@ -39,13 +42,15 @@ namespace flotilla::detail {
 /// WriteTxnState a number that stands for a table that does not exist yet.
 class TxnState {
  public:
-  TxnState(state::Pairs* pairs, std::shared_ptr<const state::Catalog> catalog)
-      : pairs_(pairs), catalog_(std::move(catalog)) {}
+  explicit TxnState(std::shared_ptr<const state::Catalog> catalog) : catalog_(std::move(catalog)) {}
   TxnState(const TxnState&) = delete;
   TxnState& operator=(const TxnState&) = delete;
   virtual ~TxnState();
 
-  state::Pairs& pairs() const noexcept { return *pairs_; }
+  /// The pairs of the application's tables.
+  state::CheckedPairs& pairs() noexcept { return checked_; }
+  /// The library's own rows.
+  state::Rows rows() const noexcept;
   /// Throws in a forked child. LMDB may reuse pages that the child reads, because the child has no reader slot.
   void check_process() const {
     if (forked_since(fork_generation_)) throw_forked();
@@ -77,6 +82,14 @@ class TxnState {
   void fault(int code, std::string_view doing);
   const std::optional<Error>& fault() const noexcept { return fault_; }
   int fault_code() const noexcept { return fault_code_; }
+  /// Whether the public functions throw ReadError after a fault. They do for the application, which would take a missing result for
+  /// a missing row. The library's own readers ask fault() instead. Returns the previous setting.
+  bool set_throwing(bool throws) noexcept { return std::exchange(throws_, throws); }
+  /// To be called whenever a public function has found nothing.
+  void throw_fault() const {
+    if (fault_ && throws_) [[unlikely]]
+      throw ReadError(*fault_);
+  }
 
   // After a fault, the following functions find nothing.
 
@@ -96,7 +109,13 @@ class TxnState {
   /// Closes LMDB's cursors. At its next move, each CursorState opens a new one and finds its place again.
   void close_cursors() noexcept;
 
-  state::Pairs* pairs_;
+  /// Call this when the transaction begins, and whenever `catalog_` has changed.
+  void read_from(state::Pairs& stored, const state::Environment& environment) noexcept {
+    stored_ = &stored;
+    environment_ = &environment;
+    checked_.use(stored, *catalog_);
+  }
+
   std::shared_ptr<const state::Catalog> catalog_;
   std::uint64_t fork_generation_ = fork_generation();
   std::optional<Error> fault_;
@@ -105,13 +124,34 @@ class TxnState {
  private:
   friend class CursorState;
   std::optional<std::string_view> get_entry(MDB_dbi dbi, std::string_view key);
-  std::optional<std::string_view> get(state::Pairs& pairs, MDB_dbi dbi, std::string_view key);
+  template <class Pairs>
+  std::optional<std::string_view> get(Pairs& pairs, MDB_dbi dbi, std::string_view key);
   std::uint64_t size(state::Pairs& pairs, MDB_dbi dbi);
 
   CursorState* cursors_ = nullptr;  ///< list of all open cursors
   QueryScope* query_ = nullptr;
   state::ReadCount reads_;
+  bool throws_ = false;
+  state::Pairs* stored_ = nullptr;
+  const state::Environment* environment_ = nullptr;
+  state::CheckedPairs checked_;
 };
+
+/// While this lives, the application's code reads in the transaction.
+class ThrowingReads {
+ public:
+  explicit ThrowingReads(TxnState& txn) noexcept : txn_(txn), before_(txn.set_throwing(true)) {}
+  ThrowingReads(const ThrowingReads&) = delete;
+  ThrowingReads& operator=(const ThrowingReads&) = delete;
+  ~ThrowingReads() { txn_.set_throwing(before_); }
+
+ private:
+  TxnState& txn_;
+  const bool before_;
+};
+
+/// Prepares a transaction for being handed to the application.
+Result<ReadTxn> for_application(Result<ReadTxn> txn);
 
 /// A read transaction. After its end it stays in the database's pool, with its LMDB transaction, until it is used
 /// again.
@@ -161,8 +201,8 @@ class ReadTxnState final : public TxnState {
 
  private:
   friend class state::Database;
-  ReadTxnState() : TxnState(nullptr, nullptr) {}
-  void begin(std::shared_ptr<state::Database> database, MDB_dbi reserved) noexcept;
+  ReadTxnState() : TxnState(nullptr) {}
+  void begin(std::shared_ptr<state::Database> database) noexcept;
 
   void end() noexcept { use_.store(use() + 1, std::memory_order_relaxed); }  // only one thread writes
 
@@ -170,7 +210,6 @@ class ReadTxnState final : public TxnState {
   bool is_shared_ = false;
   std::atomic<unsigned> sharers_{0};           ///< number of its owners minus 1
   std::shared_ptr<state::Database> database_;  ///< nullptr while this is in the pool
-  MDB_dbi reserved_ = 0;
   std::optional<DigestAt> applied_;
   std::uint64_t applied_time_ = 0;  ///< valid with applied_
   MDB_txn* txn_ = nullptr;
@@ -220,6 +259,7 @@ class CursorState {
   }
   /// Counts a move of a command as so many rows, with the bytes of the pair if it has `found` one. Returns `found`.
   bool counted(bool found, std::uint64_t rows) {
+    if (!found && txn_ != nullptr) txn_->throw_fault();
     if (command_ != 0 && txn_ != nullptr) txn_->reads().add_or_throw(rows, found ? key_.size() + value_.size() : 0);
     return found;
   }

@@ -33,20 +33,17 @@ Result<std::vector<VerifiedTable>> verify_tables(const ReadTxn& txn, const files
       const bool is_found = table.kind() == TableKind::plain ? table.contains(key) : table.contains(key, value);
       if (is_found) checksum += checksum_of({key, value});
     }
-    const std::string key = table_key(name);
-    const auto row = decode_table(StoredRow{key, state.get(env.reserved(), key).value_or("")}.value());
+    std::string_view bytes;
+    if (const int code = state.rows().get(table_key(name), bytes); code != 0) state.fault(code, "read a table row");
     if (txn.error()) break;
+    const auto row = decode_table(bytes);
     if (!row || row->checksum != checksum) return found_damage(name);
     tables.push_back({name, table.size(), hash.digest()});
   }
   if (txn.error()) return fail(*txn.error());
-  bool is_intact = true;
-  const int code = Rows(state.pairs(), env.reserved()).each_stored({}, {}, [&](const StoredRow& row) {
-    is_intact = row.is_intact();
-    return is_intact && !cancelled();
-  });
+  const int code = state.rows().each({}, [&](std::string_view, std::string_view) { return !cancelled(); });
+  if (code == lmdb::wrong_row) return found_damage(reserved_table);
   if (code != 0) return fail(lmdb::error_of(code, "read the reserved table"));
-  if (!is_intact) return found_damage(reserved_table);
   if (cancelled()) return fail(Error(Errc::closed));
   return tables;
 }

@@ -28,7 +28,7 @@ using Operation = Write::Operation;
 
 namespace {
 
-// Handles that are not those of LMDB, which are small numbers (at most tables_max + 2).
+// Handles that are not those of LMDB, which are small numbers (below handles_max).
 constexpr unsigned missing_bit = 1u << 31;  ///< the other bits are a position in missing_
 constexpr unsigned guarded_bit = 1u << 30;  ///< with the bits of any other handle: it must not write
 constexpr unsigned refused = std::numeric_limits<unsigned>::max();  ///< the table cannot be opened in this way
@@ -63,12 +63,10 @@ Error other_kind(std::string_view name, TableKind kind) {
 
 WriteTxnState::WriteTxnState(state::BatchTxn& txn, std::shared_ptr<const state::Catalog> catalog,
                              const state::Environment& env)
-    : TxnState(&txn, std::move(catalog)),
-      txn_(txn),
-      env_(env),
-      reserved_(env.reserved()),
-      kept_(env.page_bytes(), env.map()) {
+    : TxnState(std::move(catalog)), txn_(txn), env_(env), kept_(env.page_bytes(), env.map()) {
   FLOTILLA_ASSERT(catalog_ != nullptr);
+  read_from(txn, env);
+  set_throwing(true);
 }
 
 WriteTxnState::~WriteTxnState() {
@@ -109,6 +107,7 @@ void WriteTxnState::begin_command(Term term, Index index, std::uint64_t time, co
   has_staged_ = false;
   txn_.begin_command(*this);
   checksums_.begin_command();
+  pairs().begin_command();
   written_ = {};
   written_bytes_ = 0;
   reads() = {};
@@ -188,7 +187,7 @@ void WriteTxnState::record_effect(state::EffectOp::Kind kind, MDB_dbi dbi, std::
 
 int WriteTxnState::write_checksums() const {
   if (const int code = txn_.apply_queued_puts(); code != 0) return code;
-  return checksums_.write(state::Rows(txn_, reserved_), *catalog_);
+  return checksums_.write(rows(), *catalog_);
 }
 
 void WriteTxnState::notify(std::string_view topic, std::string_view message) {
@@ -253,7 +252,7 @@ Result<void> WriteTxnState::store_timer(std::string_view id, std::string_view co
   const std::string key = state::timer_key(id);
   before_write();
   wrote_ = timers_changed_ = true;
-  if (const int code = state::Rows(txn_, reserved_).put(key, content); code != 0) return failed(code, "start a timer");
+  if (const int code = rows().put(key, content); code != 0) return failed(code, "start a timer");
   written_.add(Operation::schedule, 0, {id, content});
   if (effects_ != nullptr) effects_->add(state::EffectOp::Kind::schedule, id, content);
   return {};
@@ -263,7 +262,7 @@ Result<bool> WriteTxnState::cancel(std::string_view id) {
   if (fault_) return fail(*fault_);
   count_write(id.size());
   const std::string key = state::timer_key(id);
-  const state::Rows rows(txn_, reserved_);
+  const state::Rows rows = this->rows();
   std::string_view content;
   if (!key_fits(key)) return false;
   int code = rows.get(key, content);
@@ -280,10 +279,9 @@ Result<bool> WriteTxnState::cancel(std::string_view id) {
 
 Result<void> WriteTxnState::keep_failed_timer(std::string_view id, std::string_view failure) {
   before_write();
-  if (const int code = failed_timer_changes_.note(state::Rows(txn_, reserved_), id); code != 0)
-    return failed(code, "keep a failed timer");
+  if (const int code = failed_timer_changes_.note(rows(), id); code != 0) return failed(code, "keep a failed timer");
   large_value_bytes_ += failure.size() >= large_value_bytes_min ? failure.size() : 0;
-  if (const int code = state::store_failed_timer(state::Rows(txn_, reserved_), id, failure); code != 0)
+  if (const int code = state::store_failed_timer(rows(), id, failure); code != 0)
     return failed(code, "keep a failed timer");
   const std::string value = static_cast<char>(state::TimerEnd::failed) + std::string(failure);
   if (effects_ != nullptr) effects_->add(state::EffectOp::Kind::end_timer, id, value);
@@ -294,9 +292,8 @@ Result<void> WriteTxnState::forget_failed_timer(std::string_view id) {
   if (fault_) return fail(*fault_);
   before_write();
   wrote_ = true;
-  if (const int code = failed_timer_changes_.note(state::Rows(txn_, reserved_), id); code != 0)
-    return failed(code, "remove a failed timer");
-  if (const int code = state::remove_failed_timer(state::Rows(txn_, reserved_), id, index_); code != 0)
+  if (const int code = failed_timer_changes_.note(rows(), id); code != 0) return failed(code, "remove a failed timer");
+  if (const int code = state::remove_failed_timer(rows(), id, index_); code != 0)
     return failed(code, "remove a failed timer");
   const auto value = static_cast<char>(state::TimerEnd::forgotten);
   if (effects_ != nullptr) effects_->add(state::EffectOp::Kind::end_timer, id, {&value, 1});
@@ -369,6 +366,7 @@ state::Catalog& WriteTxnState::staged() {
   has_staged_ = true;
   cached_handles_ = {};
   if (staged_ == nullptr) catalog_ = staged_ = std::make_shared<state::Catalog>(*catalog_);
+  read_from(txn_, env_);
   return *staged_;
 }
 
@@ -378,7 +376,7 @@ Result<void> WriteTxnState::store_schema(const std::string& name, state::StoredT
   const std::string row = encode(table);
   before_write();
   wrote_ = true;
-  const state::Rows rows(txn_, reserved_);
+  const state::Rows rows = this->rows();
   const state::StoredSchema* const before = catalog_->schema.get();
   const state::KnownTable* const known = before == nullptr ? nullptr : before->find(name);
   if (known == nullptr || !known->stored.equals_except_step(table)) readers_need_catalog_ = true;
@@ -511,16 +509,14 @@ Result<MDB_dbi> WriteTxnState::ensure(unsigned handle) {
   MDB_dbi dbi = 0;
   MDB_txn* txn = nullptr;
   if (const int code = txn_.in_lmdb(txn); code != 0) return failed(code, "make a table");
-  if (const int code = state::TableWriter::create(txn, missing.name, missing.kind, dbi); code != 0) {
+  if (const int code = state::create_table(txn, missing.name, missing.kind, dbi); code != 0) {
     return failed(code, "make a table");
   }
-  if (const int code =
-          state::Rows(txn_, reserved_).put(state::table_key(missing.name), encode(state::TableRow{missing.kind}));
-      code != 0) {
+  if (const int code = rows().put(state::table_key(missing.name), encode(state::TableRow{missing.kind})); code != 0) {
     return failed(code, "record a table");
   }
   readers_need_catalog_ = true;
-  opened_.at(dbi) = &*staged().emplace(missing.name, state::TableEntry{dbi, missing.kind, mdb_txn_id(txn)}).first;
+  opened_.at(dbi) = &staged().add(missing.name, {dbi, missing.kind, mdb_txn_id(txn)});
   record_effect(state::EffectOp::Kind::create, dbi, {}, {});
   missing.dbi = dbi;
   table_hashes_.at(dbi) = state::WrittenHash::table(missing.name, missing.kind);
@@ -528,16 +524,36 @@ Result<MDB_dbi> WriteTxnState::ensure(unsigned handle) {
 }
 
 void WriteTxnState::replaces(MDB_dbi dbi, std::string_view key, std::string_view value) {
-  checksums_.remove(dbi, key, value);
+  if (catalog_->is_mirror(dbi)) return;
+  checksums_.remove(dbi, key,
+                    catalog_->has_duplicates(dbi) ? state::checksum_of({key, value})
+                                                  : state::share_of(key, state::stored_checksum(value)));
 }
 
+/// Only the puts of plain tables are queued.
 void WriteTxnState::replaced_earlier(MDB_dbi dbi, std::string_view key, std::string_view value) {
-  checksums_.remove_earlier(dbi, key, value);
+  checksums_.remove_earlier(dbi, key, state::share_of(key, state::stored_checksum(value)));
 }
 
 void WriteTxnState::detoured(MDB_dbi dbi, std::string_view key, std::size_t value_bytes) {
   kept_.before_write();
   kept_.changed(dbi, key, value_bytes);
+}
+
+int WriteTxnState::write_pair(MDB_dbi dbi, TableKind kind, state::PairWrite write) {
+  if (write.removes) return kind == TableKind::plain ? txn_.write(dbi, kind, write, this) : write_mirrored(dbi, write);
+  const state::PairChecksum checksum(write.key, *write.value);
+  checksums_.add(dbi, write.key, state::share_of(write.key, checksum.number()));
+  if (kind != TableKind::plain) return write_mirrored(dbi, write);
+  write.suffix = checksum.bytes();
+  return txn_.write(dbi, kind, write, this);
+}
+
+[[gnu::noinline]] int WriteTxnState::write_mirrored(MDB_dbi dbi, const state::PairWrite& write) {
+  constexpr TableKind kind = TableKind::sorted_duplicates;
+  if (const int code = txn_.write(dbi, kind, write, this); code != 0) return code;
+  before_write();
+  return txn_.write(state::mirror_of(dbi), kind, write, this);
 }
 
 // Most of the calls within this function would take longer than their work. What is rare is marked as `noinline`.
@@ -550,13 +566,11 @@ void WriteTxnState::detoured(MDB_dbi dbi, std::string_view key, std::size_t valu
   wrote_ = true;
   if ((handle & runs_bit) != 0) return add_entry(*dbi, key, value), Result<void>();
   const bool is_large = value.size() >= large_value_bytes_min;
-  const auto write = [&] { return txn_.write(*dbi, kind, {false, key, value}, this); };
+  const auto write = [&] { return write_pair(*dbi, kind, {false, key, value}); };
   const int code = is_large && !txn_.is_buffered() ? put_timed(env_, value.size(), write) : write();
   if (code != 0) return failed(code, "put");
   if (is_large) large_value_bytes_ += value.size();
-  const state::HashedPair hashed(key, value);
-  checksums_.add(*dbi, key, hashed);
-  changed(Operation::put, *dbi, key, value, hashed);
+  changed(Operation::put, *dbi, key, value, {key, value});
   return {};
 }
 
@@ -579,13 +593,8 @@ Result<bool> WriteTxnState::remove(unsigned handle, TableKind kind, std::string_
   const MDB_dbi known = dbi(handle);
   if (known == 0) return false;
   if ((handle & runs_bit) != 0) return remove_entry(known, key, std::nullopt);
-  before_write();
-  const int code = txn_.write(known, kind, {true, key, std::nullopt}, this);
-  if (code == MDB_NOTFOUND) return false;
-  wrote_ = true;
-  if (code != 0) return failed(code, "remove");
-  changed(Operation::remove, known, key, {}, {key});
-  return true;
+  // The result says that the key has existed, so the pair is verified like any other that is read.
+  return get(known, key) ? remove_found(known, kind, key, std::nullopt) : none_removed();
 }
 
 Result<bool> WriteTxnState::remove(unsigned handle, TableKind kind, std::string_view key, std::string_view value) {
@@ -594,20 +603,19 @@ Result<bool> WriteTxnState::remove(unsigned handle, TableKind kind, std::string_
   const MDB_dbi known = dbi(handle);
   if (known == 0) return false;
   if ((handle & runs_bit) != 0) return remove_entry(known, key, value);
-  if (kind == TableKind::plain) {
-    // In a plain table, LMDB would remove the key whatever its value is.
-    if (get(known, key) != value) {
-      if (fault_) return fail(*fault_);
-      return false;
-    }
-    return remove(handle, kind, key);
-  }
+  // In a plain table, LMDB would remove the key whatever its value is.
+  if (kind == TableKind::plain)
+    return get(known, key) == value ? remove_found(known, kind, key, std::nullopt) : none_removed();
+  return contains_pair(known, key, value) ? remove_found(known, kind, key, value) : none_removed();
+}
+
+Result<bool> WriteTxnState::remove_found(MDB_dbi dbi, TableKind kind, std::string_view key,
+                                         std::optional<std::string_view> duplicate) {
   before_write();
-  const int code = txn_.write(known, kind, {true, key, value}, this);
-  if (code == MDB_NOTFOUND) return false;
   wrote_ = true;
-  if (code != 0) return failed(code, "remove a pair");
-  changed(Operation::remove_pair, known, key, value, {key, value});
+  if (const int code = write_pair(dbi, kind, {true, key, duplicate}); code != 0) return failed(code, "remove");
+  const std::string_view value = duplicate.value_or("");
+  changed(duplicate ? Operation::remove_pair : Operation::remove, dbi, key, value, {key, value});
   return true;
 }
 
@@ -624,7 +632,9 @@ Result<void> WriteTxnState::clear(unsigned handle, TableKind kind) {
   before_write();
   wrote_ = true;
   forget_entries(known);
-  if (const int code = txn_.clear(known, kind); code != 0) return failed(code, "clear a table");
+  int code = txn_.clear(known, kind);
+  if (code == 0 && kind != TableKind::plain) code = txn_.clear(state::mirror_of(known), kind);
+  if (code != 0) return failed(code, "clear a table");
   checksums_.clear(known);
   changed(Operation::clear, known, {}, {}, {});
   return {};

@@ -70,7 +70,6 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   };
   void serve(const Program& program) noexcept { program_ = program; }
   const Program& program() const noexcept { return program_; }
-  MDB_dbi reserved() const noexcept { return reserved_; }
 
   /// Begins the command of one entry, which runs on this thread.
   void begin_command(Term term, Index index, std::uint64_t time, const state::EntryRules& rules);
@@ -214,6 +213,14 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   /// Returns why the pair is not allowed.
   Result<void> check(unsigned handle, TableKind kind, std::string_view key, std::string_view value);
   Result<MDB_dbi> ensure(unsigned handle);
+  /// All writes to the application's tables go through this. It keeps their checksums and mirrors, and returns LMDB's code.
+  int write_pair(MDB_dbi dbi, TableKind kind, state::PairWrite write);
+  int write_mirrored(MDB_dbi dbi, const state::PairWrite& write);
+  /// Removes the key, or only one of its duplicates. Requires: that exists.
+  Result<bool> remove_found(MDB_dbi dbi, TableKind kind, std::string_view key,
+                            std::optional<std::string_view> duplicate);
+  /// The result of a removal whose search has found nothing.
+  Result<bool> none_removed() const { return fault_ ? Result<bool>(fail(*fault_)) : false; }
   /// For log-structured indexes. An entry that is added must not exist.
   void add_entry(MDB_dbi dbi, std::string_view key, std::string_view value);
   Result<bool> remove_entry(MDB_dbi dbi, std::string_view key, std::optional<std::string_view> value);
@@ -237,7 +244,6 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
 
   state::BatchTxn& txn_;
   const state::Environment& env_;
-  const MDB_dbi reserved_;
   state::EventList* recorder_ = nullptr;
   state::EffectRecorder* effects_ = nullptr;
   state::KeptViews kept_;
@@ -249,9 +255,9 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   bool timers_changed_ = false;
   state::FailedTimerChanges failed_timer_changes_;
   std::uint64_t large_value_bytes_ = 0;
-  std::array<std::uint64_t, tables_max + 3> table_hashes_;  ///< of the tables that commands have opened, by handle
+  std::array<std::uint64_t, state::handles_max> table_hashes_;  ///< of the tables that commands have opened, by handle
   /// The same tables. They point into `staged_`, or into the catalog that the database has until the commit.
-  std::array<const state::Catalog::value_type*, tables_max + 3> opened_;
+  std::array<const state::Catalog::value_type*, state::handles_max> opened_;
   /// Indexed by the hash of a table's name. Each change of the catalog clears them.
   std::array<CachedHandle, 128> cached_handles_;
   // All of the running command:

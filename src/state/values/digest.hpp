@@ -24,7 +24,7 @@ inline std::uint64_t next_digest(std::uint64_t previous, Index index, const Effe
   return XXH3_64bits(parts, sizeof parts);
 }
 
-/// The hashes of a key and of its value. The checksums of tables use them too.
+/// The hashes of a key and of its value.
 struct HashedPair {
   HashedPair(std::string_view key_bytes = {}, std::string_view value_bytes = {}) noexcept
       : key(XXH3_64bits(key_bytes.data(), key_bytes.size())),

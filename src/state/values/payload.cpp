@@ -50,7 +50,7 @@ std::optional<std::uint64_t> take_secret(std::string_view& body) {
 
 /// Writes the name and the arguments.
 template <class Out>
-void encode_content(BasicEncoder<Out>& encoder, std::string_view name, std::span<const std::string_view> args,
+void append_content(BasicEncoder<Out>& encoder, std::string_view name, std::span<const std::string_view> args,
                     const CallerName& caller = {}) {
   if (caller.name.empty()) {
     encoder.bytes(name).u32(static_cast<std::uint32_t>(args.size()));
@@ -95,7 +95,7 @@ SharedBytes encode_command(const CallId& call, std::uint64_t acknowledged_below,
     BasicEncoder encoder(out);
     encoder.u64(call.session).u64(call.sequence).u64(acknowledged_below);
     if (caller.secret) encode_secret(encoder, *caller.secret, bytes - call_header_bytes - secret_head_bytes);
-    encode_content(encoder, name, args, caller);
+    append_content(encoder, name, args, caller);
     if (!request.id.empty()) encoder.bytes(request.id).u64(request.memory);
     if (!request.id.empty() && request.until != 0) encoder.u64(request.until);
     FLOTILLA_ASSERT(out.end() == to + bytes);
@@ -105,7 +105,7 @@ SharedBytes encode_command(const CallId& call, std::uint64_t acknowledged_below,
 std::string encode_content(std::string_view name, std::span<const std::string_view> args) {
   std::string out;
   Encoder encoder(out);
-  encode_content(encoder, name, args);
+  append_content(encoder, name, args);
   return out;
 }
 

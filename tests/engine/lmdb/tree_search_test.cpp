@@ -7,6 +7,7 @@
 
 #include "base/random.hpp"
 #include "engine/lmdb/page.hpp"
+#include "engine/pairs/pair_checksum.hpp"
 #include "state/support.hpp"
 
 using namespace state_test;
@@ -89,7 +90,8 @@ TEST_CASE("the search needs no help in sound pages, and stays inside damaged one
   const auto record = flotilla::state::TreeRecord::of(std::string_view(file).substr(name + 9));
   REQUIRE(record.depth > 1);
   const MappedTree tree{file, static_cast<std::size_t>(::sysconf(_SC_PAGESIZE)), record.root, record.depth};
-  for (const auto& [key, value] : rows) REQUIRE(search(tree, key).value == value);
+  for (const auto& [key, value] : rows)
+    REQUIRE(flotilla::state::without_checksum(search(tree, key).value.value()) == value);
   CHECK(search(tree, "").is_certain);
 
   int doubts = 0;

@@ -1,8 +1,9 @@
-// A bit of a value flips on the disk. The checksums of tables keep it from spreading.
+// A bit of a value flips on the disk. The checksums keep it from being returned, and from spreading.
 #include <fstream>
 
 #include <doctest/doctest.h>
 
+#include "flotilla/client.hpp"
 #include "flotilla/standard.hpp"
 #include "state/store.hpp"
 #include "support/change_bytes.hpp"
@@ -47,7 +48,6 @@ TEST_CASE("a value that has changed on the leader's disk does not spread by snap
   });
   REQUIRE(cluster[leader].checkpoint().get());
   flip_balance(cluster.options(leader).data_dir);
-  REQUIRE(get(cluster[leader], "alice") == "balance 900");
   cluster.start(behind);
   eventually([&] { return cluster[behind].status().snapshots_installed > 0; });
   CHECK(get(cluster[behind], "alice") == "balance 100");
@@ -172,7 +172,6 @@ TEST_CASE("a member repairs itself after a backup or a comparison has found a ch
   }
   CHECK_FALSE(cluster[1].backup(directory / "backup").get());
   eventually([&] { return is_repaired(cluster[1]); });
-  put_balance(cluster[2]);  // now only the checksum shows the damage
   const Ran compared = flotilla_program("compare --connect " + cluster.options(0).listen);
   CHECK_MESSAGE(has(compared.output, "DAMAGED " + cluster.options(2).listen), compared.output);
   eventually([&] { return is_repaired(cluster[2]); });
@@ -261,13 +260,12 @@ TEST_CASE("damage is remembered even if the database is closed at once") {
   CHECK_FALSE(DB::open(options, test_commands()));
 }
 
-TEST_CASE("known damage is not forgotten when a command copies the value and clears its table") {
+TEST_CASE("known damage is not forgotten when a command clears its table") {
   const TempDir directory;
   Options options = test_options(directory / "data");
   options.checkpoint_log_bytes = 10'000;
   Commands commands = test_commands();
   commands.add("archive", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
-    txn.table("archive").put("alice", *txn.table("t").get("alice"));
     txn.table("t").clear();
     return Bytes();
   });
@@ -393,8 +391,8 @@ TEST_CASE("a retry neither runs again nor returns a result that has changed on t
   flip_balance(directory / "data");
   const auto again = db.command("answer", {}, {.request_id = "first"}).get();
   REQUIRE_FALSE(again);
-  CHECK(again.error() == Errc::outcome_unknown);
-  eventually([&] { return db.status().diverged.has_value(); });
+  CHECK(again.error().outcome() == Outcome::unknown);
+  CHECK(db.status().fault.value() == Errc::damaged);
 }
 
 TEST_CASE("a request is not forgotten because its time of expiry has changed on the disk") {
@@ -405,11 +403,9 @@ TEST_CASE("a request is not forgotten because its time of expiry has changed on 
   const std::string prefix("named/\0", 7);
   const char highest = static_cast<char>(std::stoull(first) >> 48);
   REQUIRE(change_bytes(options.data_dir / "state" / "data.mdb", prefix + highest, prefix + '\0') > 0);
-  DB db = DB::open(options, test_commands()).value();
-  REQUIRE(db.barrier().get());
-  const Result<Bytes> again = db.command("time", {}, {.request_id = "a"}).get();
-  REQUIRE_FALSE(again);
-  eventually([&] { return db.status().diverged.has_value(); });
+  auto db = DB::open(options, test_commands());  // the first entry of a start may already meet the row
+  if (db) CHECK_FALSE(db->command("time", {}, {.request_id = "a"}).get());
+  CHECK(has((db ? db->status().fault.value() : db.error()).message(), "in table __flotilla"));
 }
 
 TEST_CASE("a timer whose key has changed on the disk does not go missing unnoticed") {
@@ -422,17 +418,64 @@ TEST_CASE("a timer whose key has changed on the disk does not go missing unnotic
   }
 }
 
-TEST_CASE("if no majority can decide between different data, the checksums do") {
+TEST_CASE("a command that meets a damaged value gives no vote, and succeeds once the member has repaired itself") {
   Cluster cluster(2);
   for (const std::size_t i : {0u, 1u}) put_balance(cluster[i]);
-  REQUIRE(cluster[0].barrier().get());
+  std::size_t damaged = cluster.leader();
+  SUBCASE("the leader") {}
+  SUBCASE("a follower") {
+    damaged = cluster.follower();
+  }
+  REQUIRE(cluster[damaged].barrier().get());
+  REQUIRE(cluster[damaged].checkpoint().get());
+  flip_balance(cluster.options(damaged).data_dir);
+  const Result<Bytes> appended = cluster[damaged].command("append", {"alice", "0"}).get();
+  REQUIRE_MESSAGE(appended, (appended ? "" : appended.error().message()));
+  eventually([&] { return is_repaired(cluster[damaged]); });
+  for (const std::size_t i : {0u, 1u}) {
+    CHECK(cluster[i].get("t", "alice", Consistency::linearizable).value() == "balance 1000");
+    CHECK(cluster[i].status().differing_commands.empty());
+  }
+}
+
+TEST_CASE(
+    "a read of a damaged value fails, a client gets the value from another member, and the member repairs itself") {
+  Cluster cluster(3);
+  put_balance(cluster[0]);
+  REQUIRE(cluster[1].barrier().get());
   REQUIRE(cluster[1].checkpoint().get());
+  Client client =
+      Client::open({.addresses = {cluster.options(1).listen}, .log_sink = [](LogLevel, std::string_view) {}}).value();
+  REQUIRE(client.get("t", "alice", Consistency::local).value() == "balance 100");
+  const ReadTxn txn = cluster[1].read().value();
   flip_balance(cluster.options(1).data_dir);
-  CHECK(cluster[0].command("append", {"alice", "0"}).get().error() == Errc::command_failed);
+  CHECK(client.get("t", "alice", Consistency::local).value() == "balance 100");
+  CHECK_THROWS_AS(static_cast<void>(txn.table("t").get("alice")), ReadError);
+  CHECK(txn.error().value() == Errc::damaged);
   eventually([&] { return is_repaired(cluster[1]); });
-  REQUIRE(cluster[1].command("append", {"alice", "0"}).get());
-  CHECK(get(cluster[1], "alice") == "balance 1000");
-  eventually([&] { return !cluster[0].status().diverged; });
+  CHECK(get(cluster[1], "alice") == "balance 100");
+}
+
+TEST_CASE("an only member names a damaged row and the way back, serves the other rows, and runs no command on it") {
+  Cluster cluster(1);
+  DB& db = cluster[0];
+  put_balance(db);
+  REQUIRE(db.command("put", {"bob", "1"}).get());
+  REQUIRE(db.checkpoint().get());
+  flip_balance(cluster.options(0).data_dir);
+  Client client =
+      Client::open({.addresses = cluster.addresses(), .log_sink = [](LogLevel, std::string_view) {}}).value();
+  for (const auto& read : {db.get("t", "alice"), client.get("t", "alice")}) {
+    REQUIRE_FALSE(read);
+    CHECK(read.error() == Errc::damaged);
+    CHECK(has(read.error().message(), "in table t at the key \"alice\""));
+  }
+  CHECK(get(db, "bob") == "1");
+  eventually([&] { return db.status().diverged.has_value(); });
+  CHECK(std::filesystem::exists(cluster.options(0).data_dir / "state" / "damaged"));
+  CHECK_FALSE(db.command("append", {"alice", "0"}).get());
+  for (const char* const words : {"at the key \"alice\"", "flotilla replay"})
+    CHECK(has(db.status().fault.value().message(), words));
 }
 
 TEST_CASE("an only voter with a damaged result in its session does not start, but can be salvaged") {

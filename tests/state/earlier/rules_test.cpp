@@ -47,13 +47,6 @@ struct Members : Rig {
     return apply({entry});
   }
   Result<Bytes> old_command(std::string_view name) { return only(apply_call(name, 0)); }
-  std::uint32_t format() {
-    const state::Environment& env = store().databases().get()->environment();
-    const auto txn = state::lmdb::Txn::begin_read(env.handle()).value();
-    std::string_view row;
-    REQUIRE(state::Rows(txn.get(), env.reserved()).get(state::format_key, row) == 0);
-    return state::decode_format(row).value();
-  }
 };
 
 TEST_CASE("an old entry has the rules that its voters had, and a new one has all") {
@@ -75,15 +68,6 @@ TEST_CASE("an entry with the rules of a later release stops the member, and is n
   CHECK(applied.error() == Errc::stopped);
   state::CommandPayload payload;
   CHECK_FALSE(state::is_readable({.rules_version = flotilla::raft::newest_rules_version + 1}, payload));
-}
-
-TEST_CASE("a database takes format 8 with the first start of this release") {
-  Members members;
-  members.start(1, Release::v1_2);
-  members.start(2, Release::v1_3);
-  CHECK(members.format() == 5);
-  members.start(1, Release::today);
-  CHECK(members.format() == 8);
 }
 
 TEST_CASE("an old call of __upgrade_format keeps its result") {

@@ -156,8 +156,7 @@ TEST_CASE("a request is forgotten at its time in the log, whether or not its row
   // The repeated request is remembered from its own time on.
   rig.time = begun + 2 * memory - 1;
   CHECK(rig.count("order 1").value() == "2");
-  CHECK(rig.rows("request/") == 1);
-  CHECK(rig.rows("expiry/") == 1);
+  CHECK(rig.rows("named/") == 1);
 }
 
 TEST_CASE("the caveat of a request lasts as long as the request, and leaves the digest as it is") {
@@ -189,7 +188,7 @@ TEST_CASE("the caveat of a request lasts as long as the request, and leaves the 
   CHECK(rig.rows("caveat/") == 0);
 }
 
-TEST_CASE("a damaged caveat is still no success, and its text is not shown") {
+TEST_CASE("a retry whose caveat is damaged gets no answer") {
   Named rig;
   rig.set_body([](WriteTxn& txn) -> Result<Bytes> {
     flotilla::detail::TableAccess::command_of(txn.table("t"))->set_caveat("row 17 is wrong");
@@ -203,9 +202,7 @@ TEST_CASE("a damaged caveat is still no success, and its text is not shown") {
     file.seekp(static_cast<std::streamoff>(at)) << "row 18";
   file.close();
   rig.open();
-  const auto again = rig.request("order", "body", {});
-  CHECK(again.error() == Errc::already_applied);
-  CHECK(again.error().message().ends_with("record of its row is damaged"));
+  CHECK(rig.apply({rig.entry("order", "body", {})}).error() == Errc::diverged);
 }
 
 TEST_CASE("a copy of a request that expires never runs again, however late it arrives (P4)") {
@@ -244,7 +241,7 @@ TEST_CASE("an id that expires and is used again within one batch is remembered f
   rig.time += memory;
   REQUIRE(rig.apply({first, rig.entry("order 1", "count", {"t", "k"}, 1)}));
   CHECK(rig.count("order 1").value() == "2");
-  CHECK(rig.rows("expiry/") == 1);
+  CHECK(rig.rows("named/") == 1);
 }
 
 TEST_CASE("every applied entry removes a few expired requests") {
@@ -255,17 +252,16 @@ TEST_CASE("every applied entry removes a few expired requests") {
     entries.push_back(rig.entry("order " + std::to_string(i), "count", {"t", "k"}, i));
   }
   REQUIRE(rig.apply(entries));
-  CHECK(rig.rows("request/") == count);
+  CHECK(rig.rows("named/") == count);
   const auto next = [&] {
     Entry entry = command_entry(rig.next_index(), "get", {"t", "k"});
     entry.time = rig.time + memory;
     REQUIRE(rig.apply({entry}));
   };
   next();
-  CHECK(rig.rows("request/") == count - Requests::removed_per_entry);
+  CHECK(rig.rows("named/") == count - Requests::removed_per_entry);
   for (int i = 0; i < 20; ++i) next();
-  CHECK(rig.rows("request/") == 0);
-  CHECK(rig.rows("expiry/") == 0);
+  CHECK(rig.rows("named/") == 0);
 }
 
 TEST_CASE("an empty entry removes many expired requests, unless it begins a term") {
@@ -277,7 +273,7 @@ TEST_CASE("an empty entry removes many expired requests, unless it begins a term
   const auto rows_after_empty_entry = [&] {
     REQUIRE(rig.apply(
         {{entries.back().term.next(), Index{rig.next_index()}, flotilla::raft::EntryType::noop, rig.time + memory}}));
-    return rig.rows("request/");
+    return rig.rows("named/");
   };
   CHECK(rows_after_empty_entry() == count - Requests::removed_per_entry);
   CHECK(rows_after_empty_entry() == count - 2 * Requests::removed_per_entry - Requests::removed_per_sweep);
@@ -288,7 +284,7 @@ TEST_CASE("an empty entry removes many expired requests, unless it begins a term
     batch.push_back(
         {entries.back().term.next(), Index{rig.next_index() + i}, flotilla::raft::EntryType::noop, rig.time + memory});
   REQUIRE(rig.apply(batch));
-  CHECK(rig.rows("request/") == 0);
+  CHECK(rig.rows("named/") == 0);
 }
 
 TEST_CASE("a request row can be decoded, and a damaged one is refused") {
@@ -315,7 +311,7 @@ TEST_CASE("a late copy of a retry does not run after the first call would have b
   rig.time += 2 * memory;
   REQUIRE(rig.count("order"));
   CHECK(rig.counted() == "1");
-  CHECK(rig.rows("expiry/") == 1);
+  CHECK(rig.rows("named/") == 1);
 }
 
 TEST_CASE("an expired request is removed, even if the store had no requests before it") {
@@ -324,7 +320,7 @@ TEST_CASE("an expired request is removed, even if the store had no requests befo
   REQUIRE(rig.count("order 1"));
   rig.time += memory;
   REQUIRE(rig.count("order 2"));
-  CHECK(rig.rows("request/") == 1);
+  CHECK(rig.rows("named/") == 1);
 }
 
 TEST_SUITE_END();
