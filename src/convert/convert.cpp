@@ -72,6 +72,8 @@ Result<void> stage(files::FileSystem& files, const Options& options, const Comma
   const std::filesystem::path database = options.data_dir / fmt::format("state.{}", found->number);
   const auto checkpoint = state::checkpoint_of(database, files);
   if (!checkpoint) return fail(checkpoint.error());
+  // The new log builds on this checkpoint, whose name version 0.1.0 may have left without a sync.
+  if (auto synced = *checkpoint ? files.sync_directory(database) : Result<void>(); !synced) return synced;
   // The files of an earlier attempt may be outdated, because version 0.1.0 may have run since then.
   if (auto discarded = discard_staged(files, options.data_dir); !discarded) return discarded;
   // Opening the new log syncs the data directory, so a power loss cannot undo a change of the link `state` afterwards.

@@ -47,12 +47,12 @@ class Steps(SchemaCase):
         self.assertIn('6 steps are pending', self.verdict_of_page(member))
         self.assertIn('flotilla_steps_pending 6\n', member.http('GET', '/metrics')[1])
         self.assertEqual(self.problems(member), [])
-        self.assertRegex(self.program.run('doctor', member.directory), r'format +8\n')
+        self.assertRegex(self.program.run('doctor', member.directory), r'format +9\n')
 
         self.assertEqual(self.ask(member, 'migrate'), listed + 'All steps are done.\n')
         self.assertEqual(self.ask(member, 'migrate'), 'There is nothing to do.\n')
         self.assertNotIn('step', self.status(member))
-        self.assertRegex(self.program.run('doctor', member.directory), 'format +8, with a stored schema')
+        self.assertRegex(self.program.run('doctor', member.directory), 'format +9, with a stored schema')
         self.assertEqual(self.program.attempt('migrate', '--rows-per-second', '0').returncode, 64)
 
     def test_a_failed_step_names_its_row_and_is_a_warning(self):

@@ -167,6 +167,8 @@ TEST_CASE("a decided conversion that is killed, and loses power while it is fini
       CAPTURE(second);
       const auto files = killed->clone();
       const auto next = image.kill_at(*files, second);
+      // The copy of the database begins here. It needs a real directory, and database_conversion_test.cpp interrupts it.
+      if (next == "make directory") break;
       if (next && !changes_disk(*next)) continue;
       for (std::size_t lost = 0; lost < files->unsynced(); ++lost, ++cases) {
         const auto crashed = files->clone();

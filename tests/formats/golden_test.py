@@ -237,7 +237,7 @@ class OfFirstMajor(Golden):
         refused = self.program.attempt('serve', self.files / 'closed', '--listen', '127.0.0.1:0')
         self.assertRegex(refused.stderr, 'in table accounts.*Nothing was changed.*--salvage')
         self.assertTrue(self.database_of('closed') == before)
-        self.program.run('recover', '--yes', '--salvage', self.files / 'closed')
+        self.program.run('recover', '--yes', '--salvage', '--ignore-archive', self.files / 'closed')
         with self.member('closed') as member:
             member.wait()
             self.assertIn([key, value[:-1] + chr(ord(value[-1]) ^ 1)], contents.of_member(member)['tables']['accounts'])

@@ -572,7 +572,7 @@ TEST_CASE("LMDB's own tools can read data/state") {
   CHECK(stat.output.find("Entries: 200") != std::string::npos);
   const Ran dump = run("mdb_dump -p -s t " + state);
   CHECK(dump.status == 0);
-  CHECK(dump.output.find(" key199\n " + std::string(500, 'v') + "\n") != std::string::npos);
+  CHECK(dump.output.find(" key199\n " + std::string(500, 'v')) != std::string::npos);  // a checksum follows
   // The member can still start afterwards.
   CHECK(DB::open(closed.options, test_commands()));
 }

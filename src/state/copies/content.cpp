@@ -185,7 +185,8 @@ Result<void> ContentReader::read_rows() {
 Result<std::string> find_format_row(files::File& data_file, const MetaPage& meta) {
   const auto find = [&](std::string_view record, std::string_view key) -> Result<std::string> {
     if (record.size() != tree_record_bytes) return {};
-    const auto value = StoredTree(data_file, meta.page_bytes(), TreeRecord::of(record), false).get(key);
+    StoredTree tree(data_file, meta.page_bytes(), TreeRecord::of(record), false);
+    const auto value = tree.get(key);
     if (!value && value.error() != Errc::damaged) return fail(value.error());
     return value && *value ? std::string(**value) : std::string();
   };

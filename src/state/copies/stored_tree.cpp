@@ -13,12 +13,20 @@ tl::unexpected<Error> changed_page() {
   return fail(Errc::damaged, "a page of data.mdb has changed while it was read");
 }
 
+/// A damaged page number must not look like an error of the file.
+Result<std::string> read_in_page(files::File& file, std::uint32_t page_bytes, std::uint64_t number, std::size_t offset,
+                                 std::size_t bytes) {
+  constexpr std::uint64_t file_bytes_max = std::uint64_t{1} << 62;
+  if (number > file_bytes_max / page_bytes) return changed_page();
+  return file.read_at(number * page_bytes + offset, bytes);
+}
+
 }  // namespace
 
 Result<void> StoredTree::load(std::size_t level, std::uint64_t number) {
   Level& kept = levels_[level];
   if (kept.number == number) return {};
-  auto page = file_.read_at(number * page_bytes_, page_bytes_);
+  auto page = read_in_page(file_, page_bytes_, number, 0, page_bytes_);
   if (!page) return fail(page.error());
   kept.number = no_page;
   kept.page = std::move(*page);
@@ -35,7 +43,7 @@ Result<std::string_view> StoredTree::value_of(const PageNode& node) {
   if ((node.flags & node_big) != 0) {
     if (node.rest.size() < sizeof(std::uint64_t) || node.data_size > value_bytes_max + pair_checksum_bytes)
       return changed_page();
-    auto value = file_.read_at(at<std::uint64_t>(node.rest, 0) * page_bytes_ + page_header_bytes, node.data_size);
+    auto value = read_in_page(file_, page_bytes_, at<std::uint64_t>(node.rest, 0), page_header_bytes, node.data_size);
     if (!value) return fail(value.error());
     stored = large_value_ = std::move(*value);
   }

@@ -1,4 +1,4 @@
-// Requests in a database of format 8. The index is tiny here, so that a few calls take it through many rounds.
+// Requests and their index. The index is tiny here, so that a few calls take it through many rounds.
 #include "state/rows/request_index.hpp"
 
 #include <doctest/doctest.h>
