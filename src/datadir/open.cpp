@@ -85,7 +85,7 @@ Result<void> open_store(const Start& start, Opened& opened) {
     static_cast<void>(files::write_file_durably(surroundings.files, state::damage_marker(directory.path()), ""));
   if (!store) return fail(store.error());
   opened.store = std::move(*store);
-  const state::RunNotes run{build_id(options.build_id)};
+  const state::RunNotes run{.build = build_id(options.build_id), .interpreter = options.interpreter};
   opened.program = std::make_unique<state::Program>(*opened.store,
                                                     state::Program::Settings{options.log_sink, options.build_id, run});
   return {};

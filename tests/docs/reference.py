@@ -46,7 +46,7 @@ OPTION_GROUPS = {
     "The journal": """journal_dir journal_interval journal_backup_interval journal_age_max journal_bytes_max
         journal_spool_bytes_max""",
     "Scrubbing and repair": """check_interval check_bytes_per_second verify_bytes_max rejoin_if_damaged skip_entries
-        accept_changed_replay accept_changed_schema build_id""",
+        accept_changed_replay accept_changed_schema build_id interpreter""",
     "Schema changes": "auto_migrate",
     "Callbacks": "log_sink on_event dial cancel_open",
 }

@@ -32,6 +32,26 @@ CORRECTED = """
 def resize(size):
     return b"resized"
 """
+WITH_CONSTANT = """
+import os, signal
+from limits import LIMIT
+def resize(size):
+    if len(size) > LIMIT:
+        os.kill(os.getpid(), signal.SIGKILL)
+        signal.pause()
+    return b"resized"
+"""
+CLUSTER = """
+import sys, flotilla
+with flotilla.DB("1", listen="127.0.0.1:0", bootstrap=True) as first:
+    with flotilla.DB("2", listen="127.0.0.1:0", join=[first.status()["listen"]]):
+        first.wait_ready(2, timeout=60)
+        first.command("put", "t", "k", "v")
+        print("the third member joins", file=sys.stderr, flush=True)
+        with flotilla.DB("3", listen="127.0.0.1:0", join=[first.status()["listen"]], interpreter="CPython 2.7"):
+            first.wait_ready(3, timeout=60)
+            first.command("put", "t", "k", "v")
+"""
 
 
 class BuildTest(Case):
@@ -49,3 +69,19 @@ class BuildTest(Case):
             self.assertIn("the same arguments have crashed", ran.stdout, ran.stderr)
         (self.folder / "helper.py").write_text(CORRECTED)
         self.assertEqual(self.run_script(5).stdout, "resized\n")
+
+    def test_a_module_that_has_only_constants_is_part_of_the_build(self):
+        (self.folder / "script.py").write_text(SCRIPT)
+        (self.folder / "helper.py").write_text(WITH_CONSTANT)
+        (self.folder / "limits.py").write_text("LIMIT = 3")
+        for seed in 1, 2:
+            self.assertEqual(self.run_script(seed).returncode, -signal.SIGKILL)
+        self.assertIn("the same arguments have crashed", self.run_script(3).stdout)
+        (self.folder / "limits.py").write_text("LIMIT = 4")
+        self.assertEqual(self.run_script(4).stdout, "resized\n")
+
+    def test_members_warn_while_the_voters_run_different_versions_of_python(self):
+        (self.folder / "script.py").write_text(CLUSTER)
+        before, after = self.run_script(1).stderr.split("the third member joins")
+        self.assertNotIn("CPython", before)
+        self.assertIn(f"CPython 2.7 and CPython 3.{sys.version_info.minor}.", after)

@@ -6,6 +6,8 @@ import json
 import os
 import queue
 import subprocess
+import sys
+import unittest
 import uuid
 import warnings
 from dataclasses import dataclass, field, make_dataclass
@@ -182,6 +184,22 @@ class Typed(ServingCase):
                     add(name=str(at))(annotated(lambda txn, count: count * 2, count=hint))
                 self.assertTrue(os.path.samefile(caught.filename, __file__))
         self.assertEqual(self.open().command("0", "21"), b"2121")
+
+    @unittest.skipIf(sys.version_info < (3, 14), "annotations are lazy since Python 3.14")
+    def test_lazy_annotations_and_aliases_work(self):
+        names = {}
+        exec("type Cents = int\ntype Nested = list[Nested]\n"
+             "def double(txn: Unknown, cents: Cents) -> list[Cents]: return [cents, 2 * cents]\n"
+             "def misspelt(txn, cents: Cnets) -> int: pass\n"
+             "def nested(txn, lists: Nested) -> int: pass\n", names)
+        self.commands.add(names["double"], typed=True)
+        with self.assertRaisesRegex(NameError, "Cnets"):
+            self.commands.add(names["misspelt"], typed=True)
+        with self.assertRaisesRegex(TypeError, "contain itself"):
+            self.commands.add(names["nested"], typed=True)
+        with self.assertWarnsRegex(RuntimeWarning, "cents.*typed=True"):
+            self.commands.add(names["double"], name="untyped")
+        self.assertEqual(self.open().command("double", 21), [21, 42])
 
     def test_true_annotations_cause_no_warning(self):
         double = annotated(lambda txn, count: str(count * 2), count=int)

@@ -5,6 +5,7 @@ Otherwise, a command that crashes would never count as doing so twice.
 """
 import functools
 import hashlib
+import platform
 import sys
 import sysconfig
 import types
@@ -13,15 +14,20 @@ from pathlib import Path
 from typing import Any
 
 
+def interpreter() -> str:
+    """Leaves out the patch level, which does not change what a program computes."""
+    return f"{platform.python_implementation()} {sys.version_info.major}.{sys.version_info.minor}"
+
+
 def build_id(functions: Iterable[object], release: str) -> str:
-    """Covers the code of the functions, the files that define them, and the modules that those files use."""
+    """Covers the code of the functions, and the files of the application's modules."""
     digest = hashlib.sha256(f"{release} {sys.version}".encode())
-    namespaces = [vars(sys.modules["__main__"])] if "__main__" in sys.modules else []
+    namespaces = []
     for function in functions:
         for part in _python_functions(function):
             digest.update(_describe(part.__code__).encode(errors="backslashreplace"))
             namespaces.append(part.__globals__)
-    for path in sorted(_source_files(namespaces)):
+    for path in sorted(_source_files(namespaces + _own_modules(namespaces))):
         try:
             digest.update(Path(path).read_bytes())
         except OSError:
@@ -54,9 +60,25 @@ def _describe(constant: object) -> str:
     return hex(constant) if isinstance(constant, int) else repr(constant)  # repr() refuses very long numbers
 
 
+@functools.cache
+def _is_installed(path: str) -> bool:
+    standard = tuple(f"{sysconfig.get_path(name)}/" for name in ("stdlib", "platstdlib"))
+    return path.startswith(standard) or not {"site-packages", "dist-packages"}.isdisjoint(Path(path).parts)
+
+
+def _own_modules(defining: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Returns the globals of all loaded modules that are not installed, or are in a package that defines commands.
+
+    Following the imports would miss those that bring only a constant.
+    """
+    packages = {str(namespace.get("__name__")).partition(".")[0] for namespace in defining} | {"__main__"}
+    loaded = ((name, _namespace_of(module)) for name, module in sys.modules.copy().items())
+    return [namespace for name, namespace in loaded if namespace and isinstance(namespace.get("__file__"), str)
+            and (name.partition(".")[0] in packages or not _is_installed(namespace["__file__"]))]
+
+
 def _source_files(namespaces: list[dict[str, Any]]) -> set[str]:
     """Follows the imports of these modules. It does not follow those of the installed packages that they use."""
-    installed = tuple(f"{sysconfig.get_path(name)}/" for name in ("stdlib", "platstdlib"))
     waiting = list({id(namespace): namespace for namespace in namespaces}.values())
     seen = set(map(id, waiting))
     files = {namespace.get("__file__") for namespace in waiting}
@@ -70,7 +92,7 @@ def _source_files(namespaces: list[dict[str, Any]]) -> set[str]:
             if not isinstance(path, str):
                 if "__path__" in used:  # a package without __init__.py
                     waiting.append(used)
-            elif not path.startswith(installed) and {"site-packages", "dist-packages"}.isdisjoint(Path(path).parts):
+            elif not _is_installed(path):
                 waiting.append(used)
     return {path for path in files if isinstance(path, str)}
 

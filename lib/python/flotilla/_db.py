@@ -71,6 +71,7 @@ class DB(_c.Uncopyable):
         try:
             build = _build.build_id(commands._functions(), library.flotilla_version().decode())
             _c.check(library.flotilla_options_set(options, b"build_id", build.encode()))
+            _c.check(library.flotilla_options_set(options, b"interpreter", _build.interpreter().encode()))
             if commands._tables is not None:
                 _c.check(library.flotilla_options_add_tables(options, _c.view(commands._tables)))
             for name, value in values.items():

@@ -5,6 +5,7 @@ A typed value takes the same way as that of a remote client: it becomes JSON, wh
 import ctypes
 import inspect
 import json
+import sys
 import typing
 import warnings
 from collections.abc import Callable, Sequence
@@ -13,7 +14,7 @@ from typing import Any
 
 from . import _json
 from ._errors import Error
-from ._types import UNIONS, type_of, value_from_json, value_to_json
+from ._types import ALIASES, UNIONS, type_of, value_from_json, value_to_json
 
 Function = Callable[..., Any]
 _POSITIONAL = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
@@ -63,7 +64,7 @@ class Typed:
 
     def __init__(self, function: Function) -> None:
         self._function = function
-        declared = inspect.signature(function)
+        declared = _signature_of(function)
         parameters = list(declared.parameters.values())
         if not parameters:
             raise TypeError("the first parameter of a command or a query is its transaction")
@@ -118,6 +119,15 @@ class Typed:
         return [parameter.decode(data) for parameter, data in zip(self._parameters, args)]
 
 
+def _signature_of(function: Function, follow_wrapped: bool = True) -> inspect.Signature:
+    """Leaves a lazy annotation unevaluated if it names something that does not exist."""
+    if sys.version_info >= (3, 14):
+        import annotationlib
+        return inspect.signature(function, follow_wrapped=follow_wrapped,
+                                 annotation_format=annotationlib.Format.FORWARDREF)
+    return inspect.signature(function, follow_wrapped=follow_wrapped)
+
+
 def _resolved(function: Function, annotation: object, include_extras: bool = False) -> Any:
     """Evaluates one annotation alone, because that of the transaction may name a class that was never imported."""
     holder: Any = SimpleNamespace(__annotations__={"it": annotation})
@@ -128,8 +138,8 @@ def _resolved(function: Function, annotation: object, include_extras: bool = Fal
 def warn_of_ignored_annotations(function: Function, kind: str) -> None:
     try:
         # A decorator may convert the arguments for the function that it wraps.
-        parameters = list(inspect.signature(function, follow_wrapped=False).parameters.values())[1:]
-    except (NameError, TypeError, ValueError):
+        parameters = list(_signature_of(function, follow_wrapped=False).parameters.values())[1:]
+    except (TypeError, ValueError):
         return
     ignored = [one.name for one in parameters if one.kind in (*_POSITIONAL, one.VAR_POSITIONAL)
                and one.annotation is not one.empty and not _describes_bytes(function, one.annotation)]
@@ -149,6 +159,8 @@ def _describes_bytes(function: Function, annotation: object) -> bool:
         return any(_describes_bytes(function, part) for part in typing.get_args(hint))
     if origin is typing.Literal:
         return isinstance(typing.get_args(hint)[0], bytes)
+    if isinstance(hint, ALIASES):
+        return _describes_bytes(function, hint.__value__)
     if isinstance(hint, typing.NewType):
         return _describes_bytes(function, hint.__supertype__)
     try:

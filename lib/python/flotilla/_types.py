@@ -22,6 +22,7 @@ from . import _c, _json
 from ._errors import Error
 
 UNIONS = (typing.Union, UnionType)
+ALIASES: Any = getattr(typing, "TypeAliasType", ())  # what the statement `type` makes, since Python 3.12
 _EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 
 
@@ -79,8 +80,12 @@ _SCALARS: dict[type, tuple[str, Callable[[Any], Any], str]] = {
 
 
 def type_of(hint: Any, place: str, outer: tuple[type, ...] = ()) -> Type:
-    """`place` names the value in errors, and `outer` are the classes around it."""
+    """`place` names the value in errors, and `outer` are the classes and aliases around it."""
     origin, args = typing.get_origin(hint), typing.get_args(hint)
+    if isinstance(hint, ALIASES):
+        if hint in outer:
+            raise TypeError(f"{place} cannot be a {hint.__name__}, because that would contain itself")
+        return type_of(hint.__value__, place, (*outer, hint))
     if isinstance(hint, typing.NewType):
         return type_of(hint.__supertype__, place, outer)
     if origin in UNIONS and len(args) == 2 and NoneType in args:

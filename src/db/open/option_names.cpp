@@ -120,6 +120,7 @@ constexpr std::pair<std::string_view, Result<void> (*)(Options&, const OptionTex
     {"checkpoint_growth_bytes", set_field<&Options::checkpoint_growth_bytes>},
     {"checkpoint_interval_ms", set_field<&Options::checkpoint_interval>},
     {"build_id", set_field<&Options::build_id>},
+    {"interpreter", set_field<&Options::interpreter>},
     {"accept_changed_replay", set_field<&Options::accept_changed_replay>},
     {"auto_migrate", set_field<&Options::auto_migrate>},
     {"accept_changed_schema", set_field<&Options::accept_changed_schema>},

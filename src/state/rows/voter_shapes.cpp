@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "base/log_sink.hpp"
 #include "commands/command_label.hpp"
@@ -29,6 +30,7 @@ void VoterShapes::update(const Commands& own, const Sessions& sessions, const Ap
   programs_ = Programs(voters, own_notes_);
   recorded.erase(std::string(constraint_notes_label));
   warn_of_platforms();
+  warn_of_interpreters(voters);
   differing_.clear();
   for (const auto& [label, texts] : recorded) {
     const auto mine = own_shapes.find(label);
@@ -52,6 +54,18 @@ void VoterShapes::warn_of_platforms() {
         "see docs/tables.md#portable-types",
         own_notes_->platform, voter.platform);
   }
+}
+
+void VoterShapes::warn_of_interpreters(const std::vector<const Shapes*>& voters) {
+  std::set<std::string> interpreters;
+  for (const Shapes* const shapes : voters) {
+    if (const auto run = RunNotes::in(*shapes); run && !run->interpreter.empty()) interpreters.insert(run->interpreter);
+  }
+  if (std::exchange(interpreters_, interpreters) == interpreters || interpreters.size() < 2) return;
+  log_line(log_sink_, LogLevel::warning,
+           "the voters run their commands with {}. These may compute different results, and then calls can fail. "
+           "Give all members the same version",
+           fmt::join(interpreters, " and "));
 }
 
 Result<std::optional<Error>> VoterShapes::refuse(const CommandPayload& call, unsigned version, Index entry) const {

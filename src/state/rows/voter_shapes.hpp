@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -43,10 +44,12 @@ class VoterShapes {
   };
 
   void warn_of_platforms();
+  void warn_of_interpreters(const std::vector<const Shapes*>& voters);
 
   const std::shared_ptr<const ProgramNotes> own_notes_;
   const LogSink log_sink_;
   bool has_warned_ = false;
+  std::set<std::string> interpreters_;  ///< of the voters
   Programs programs_;
   std::shared_ptr<const void> nodes_version_;
   Index configuration_index_;
