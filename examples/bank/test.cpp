@@ -35,8 +35,8 @@ void test_cluster(std::uint64_t seed) {
 
   Cents acknowledged = 0;
   std::function<void()> pay = [&] {
-    const auto count = [&](const Result<Bytes>& paid) { acknowledged += paid ? 1 : 0; };
-    cluster.command(cluster.random() % cluster.size(), transfer.name(), transfer.arguments("alice", "bob", 1), count);
+    const auto count = [&](const Result<Cents>& paid) { acknowledged += paid ? 1 : 0; };
+    cluster.command(cluster.random() % cluster.size(), transfer("alice", "bob", 1), count);
     if (cluster.now() < 20s) cluster.after(50ms, pay);
   };
   pay();

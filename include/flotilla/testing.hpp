@@ -45,6 +45,7 @@
 #include <span>
 #include <string_view>
 #include <type_traits>
+#include <utility>
 #include <vector>
 
 #include "flotilla/command.hpp"
@@ -57,6 +58,10 @@
 #include "flotilla/txn.hpp"
 #include "flotilla/types.hpp"
 #include "flotilla/write.hpp"
+
+namespace flotilla::detail {
+class TransactionHost;
+}
 
 namespace flotilla::testing {
 
@@ -78,6 +83,18 @@ class Scratch {
   [[nodiscard]] Result<R> call(const Command<R(P...)>& typed, const Passed<P>&... args) {
     return typed.result(command(typed.name(), typed.arguments(args...)));
   }
+  /// Runs a query (model/query.hpp), as DB::query() does.
+  template <class R, class... P>
+  [[nodiscard]] Result<R> query(const model::Query<R(P...)>& typed, const Passed<P>&... args) const {
+    const model::QueryCall<R> call = typed(args...);
+    return call.result(query(call.name, call.args));
+  }
+  [[nodiscard]] Result<model::Answer<Bytes>> query(std::string_view name, const std::vector<Bytes>& args) const;
+  /// Runs a transaction (model/transactions.hpp), as DB::transact() does. To provoke a conflict, let the function call a command.
+  template <class F>
+  [[nodiscard]] auto transact(F&& function) {
+    return detail::Transact<std::remove_reference_t<F>>::run(*host(), function, call_options());
+  }
   /// Returns the writes of the last command in order, or none if it failed. After pass_time(), it returns the writes of
   /// the timers.
   const std::vector<Write>& writes() const;
@@ -94,12 +111,16 @@ class Scratch {
   /// diverged, if a command behaved differently. The message names the first such command and the difference. It also compares each
   /// index with its rows; see model::verify().
   [[nodiscard]] Result<void> run_again() const;
-  /// Makes txn.caller() return this name in the following commands. An empty name ends that. Requires: the commands include
+  /// Makes this the caller of the following commands, queries and transactions. An empty name ends that. Requires: the commands include
   /// model::tokens. Throws if the name is not allowed.
   void set_caller(std::string_view name);
 
  private:
   struct Parts;
+  class Host;
+  std::shared_ptr<detail::TransactionHost> host();
+  CallOptions call_options() const;
+
   std::unique_ptr<Parts> parts_;
 };
 
@@ -160,6 +181,41 @@ class Cluster {
   template <class R, class... P>
   [[nodiscard]] Result<R> call(std::size_t member, const Command<R(P...)>& typed, const Passed<P>&... args) {
     return typed.result(command(member, typed.name(), typed.arguments(args...)));
+  }
+  /// Calls a typed command without waiting: `cluster.command(0, transfer("alice", "bob", 1), [](Result<Cents> left) {})`.
+  template <class R>
+  void command(std::size_t member, const CallOf<R>& typed, std::type_identity_t<CompletionOf<R>> done,
+               const CallOptions& call = {}) {
+    auto decode = [done = std::move(done)](const Result<Bytes>& result) {
+      if (done) done(CallOf<R>::result(result));
+    };
+    command(member, typed.name, typed.views(), std::move(decode), call);
+  }
+  /// Runs a query (model/query.hpp) on `member`, as DB::query() does. It lets time pass only if the options ask for a linearizable
+  /// result or for `at_least`. With options: `cluster.query(0, best_bid(lot), options)`.
+  template <class R, class... P>
+  [[nodiscard]] Result<R> query(std::size_t member, const model::Query<R(P...)>& typed, const Passed<P>&... args) {
+    return query(member, typed(args...));
+  }
+  template <class R>
+  [[nodiscard]] Result<R> query(std::size_t member, const model::QueryCall<R>& call,
+                                const model::QueryOptions& options = {}) {
+    return call.result(query(member, call.name, call.args, options));
+  }
+  [[nodiscard]] Result<model::Answer<Bytes>> query(std::size_t member, std::string_view name,
+                                                   const std::vector<Bytes>& args,
+                                                   const model::QueryOptions& options = {});
+  /// These two run a transaction (model/transactions.hpp) on `member`, as DB::transact() does, and let time pass until it has ended.
+  /// Its function may begin calls, but must not let time pass.
+  template <class F>
+  [[nodiscard]] auto transact(std::size_t member, F&& function, const CallOptions& call = {}) {
+    return detail::Transact<std::remove_reference_t<F>>::run(*host(member), function, call);
+  }
+  template <class F, class... Arguments>
+  [[nodiscard]] auto transact(std::size_t member, std::string_view name, F&& function, const CallOptions& call,
+                              const Arguments&... arguments) {
+    return detail::Transact<std::remove_reference_t<F>, Arguments...>::run_named(*host(member), name, function, call,
+                                                                                 arguments...);
   }
   /// Calls DB::migrate() on `member`, and lets time pass until that returns.
   [[nodiscard]] Result<void> migrate(std::size_t member, const DB::MigrateOptions& options = {});
@@ -231,6 +287,8 @@ class Cluster {
 
  private:
   struct Parts;
+  std::shared_ptr<detail::TransactionHost> host(std::size_t member);
+
   std::unique_ptr<Parts> parts_;
 };
 

@@ -17,11 +17,13 @@
 #include "schema/migration/plan.hpp"
 #include "state/store.hpp"
 #include "state/txn/read_value.hpp"
+#include "testing/declared_query.hpp"
 #include "testing/final_history.hpp"
 #include "testing/machine.hpp"
 #include "testing/referee.hpp"
 #include "testing/sim_loop.hpp"
 #include "testing/sim_transport.hpp"
+#include "testing/simulated_host.hpp"
 #include "testing/temp_dir.hpp"
 
 namespace flotilla::testing {
@@ -349,7 +351,7 @@ void Cluster::command(std::size_t member, std::string_view name, std::span<const
   state::CallerName caller;
   // Only the log checks the caller, because a member's own check asks the real clock.
   if (const auto [who, id, secret] = detail::Callers::identity_of(call.caller); !who.empty()) {
-    caller = {.name = who, .id = id, .secret = secret};
+    caller = {.name = who, .id = id, .is_confined = is_transaction_command(name), .secret = secret};
     own.request_id = detail::Callers::own_request_id(call.caller, call.request_id);
   }
   parts_->at(member).member().command(name, args, member::Done(Completion(parts_->noting_exceptions(std::move(done)))),
@@ -362,16 +364,24 @@ Result<Bytes> Cluster::command(std::size_t member, std::string_view name,
 }
 
 Result<Bytes> Cluster::command(std::size_t member, std::string_view name, std::span<const std::string_view> args) {
-  std::optional<Result<Bytes>> result;
-  auto token = std::make_shared<char>();
-  const std::weak_ptr pending = token;
-  command(member, name, args,
-          [&result, token = std::move(token)](Result<Bytes> outcome) { result = std::move(outcome); });
-  // Every call ends by its deadline, unless the member does. Its calls then never end.
-  run_until([&] { return result || pending.expired() || !is_running(member); }, std::chrono::hours(24 * 365));
-  return result.value_or(
-      fail(Errc::outcome_unknown,
-           fmt::format("member {} ended before the result arrived; the command may still take effect", member)));
+  return SimulatedHost(*this, member, parts_->at(member), {}).command(name, args, {});
+}
+
+Result<model::Answer<Bytes>> Cluster::query(std::size_t member, std::string_view name, const std::vector<Bytes>& args,
+                                            const model::QueryOptions& options) {
+  SimulatedHost host(*this, member, parts_->at(member), {});
+  const bool is_linearizable = options.consistency == Consistency::linearizable;
+  const Result<ReadTxn> txn = is_linearizable || options.at_least
+                                  ? host.read_after(is_linearizable ? Index() : options.at_least, options.timeout)
+                                  : host.read_local();
+  if (!txn) return fail(txn.error());
+  return run_declared_query(*txn, parts_->running_programs[member], name, args, options.caller,
+                            host.options().log_sink);
+}
+
+std::shared_ptr<detail::TransactionHost> Cluster::host(std::size_t member) {
+  Machine& machine = parts_->at(member);
+  return std::make_shared<SimulatedHost>(*this, member, machine, parts_->running_programs[member]);
 }
 
 Result<void> Cluster::migrate(std::size_t member, const model::MigrateOptions& options) {

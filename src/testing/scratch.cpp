@@ -10,6 +10,8 @@
 
 #include "base/random.hpp"
 #include "commands/command_label.hpp"
+#include "db/queries/transacting.hpp"
+#include "db/tokens/callers.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "flotilla/testing.hpp"
 #include "raft/entry.hpp"
@@ -21,6 +23,7 @@
 #include "state/store.hpp"
 #include "state/txn/read_value.hpp"
 #include "state/values/payload.hpp"
+#include "testing/declared_query.hpp"
 #include "testing/referee.hpp"
 #include "testing/temp_dir.hpp"
 
@@ -128,12 +131,52 @@ Result<Bytes> Scratch::command(std::string_view name, std::span<const std::strin
   const unsigned newest = known->second.rbegin()->first;
   auto outcomes = parts_->apply(
       raft::EntryType::command,
-      state::encode_command(call, call.sequence, name, args, {}, {.name = parts_->caller, .secret = parts_->secret}),
+      state::encode_command(
+          call, call.sequence, name, args, {},
+          {.name = parts_->caller, .is_confined = is_transaction_command(name), .secret = parts_->secret}),
       newest);
   if (!outcomes) return fail(outcomes.error());
   Result<Bytes> result = std::move(outcomes->at(0).result);
   if (result) parts_->writes = parts_->referee.writes(parts_->log.back().index);
   return result;
+}
+
+/// Nothing else runs meanwhile, so each read is linearizable, and no time passes.
+class Scratch::Host final : public detail::TransactionHost {
+ public:
+  explicit Host(Scratch& scratch) : scratch_(scratch) {}
+
+  const detail::Declarations& program() const override { return detail::Declarations::of(scratch_.parts_->commands); }
+  const Options& options() const override { return options_; }
+  Result<ReadTxn> read_local() override { return scratch_.parts_->database.store->read(); }
+  Result<ReadTxn> read_linearizable(std::chrono::milliseconds /*timeout*/) override { return read_local(); }
+  Result<Bytes> commit(const detail::Commit& call, const CallOptions& /*options*/) override {
+    return scratch_.command(call.command, std::vector<std::string_view>(call.args.begin(), call.args.end()));
+  }
+
+  bool is_closing() const override { return false; }
+  Clock::time_point now() const override { return {}; }
+  void back_off(Clock::duration /*longest*/) override {}
+
+ private:
+  Scratch& scratch_;
+  const Options options_;
+};
+
+std::shared_ptr<detail::TransactionHost> Scratch::host() {
+  return std::make_shared<Host>(*this);
+}
+
+CallOptions Scratch::call_options() const {
+  if (parts_->caller.empty()) return {};
+  return {.caller = detail::Callers::make(parts_->caller, 0, parts_->secret.value_or(0))};
+}
+
+Result<model::Answer<Bytes>> Scratch::query(std::string_view name, const std::vector<Bytes>& args) const {
+  return parts_->database.store->read().and_then([&](const ReadTxn& txn) {
+    return run_declared_query(txn, parts_->commands, name, args, call_options().caller,
+                              [](LogLevel, std::string_view) {});
+  });
 }
 
 void Scratch::set_caller(std::string_view name) {
@@ -147,7 +190,8 @@ void Scratch::set_caller(std::string_view name) {
   };
   const auto [token, user] = state::CallerParts::of(name);
   if (!get(state::tokens_table, token))
-    run(tokens_command, state::creation_args(token, std::string(32, '\0'), {.commands = {"*"}}));
+    run(tokens_command, state::creation_args(token, std::string(32, '\0'),
+                                             {.commands = {"*"}, .queries = {"*"}, .read = {"*"}, .write = {"*"}}));
   std::uint64_t secret_id = 0;  // of that token
   if (user) {
     const state::TokenSecret secret{fmt::format("{:<32x}", parts_->sequence)};

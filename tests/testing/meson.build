@@ -5,3 +5,4 @@ test('testing', executable('test_testing', 'testing_test.cpp', dependencies: [st
 test('surroundings', executable('test_surroundings', 'surroundings_test.cpp', dependencies: [flotilla_testing_dep, test_dep]),
   suite: ['unit', 'threads'])
 test('mistakes', executable('test_mistakes', 'mistakes_test.cpp', dependencies: [flotilla_testing_dep, test_dep]), suite: 'unit')
+test('rehearsal', executable('test_rehearsal', 'rehearsal_test.cpp', dependencies: [flotilla_testing_dep, test_dep]), suite: 'unit')

@@ -26,6 +26,8 @@ struct CallOptions;
 
 namespace flotilla::detail {
 
+class TransactionHost;
+
 // The fields of the next three structures are in the log or its results, in this order (src/state/FORMAT.md#transactions).
 
 /// The keys with low <= key < high, whether they existed or not.
@@ -120,6 +122,11 @@ Error invalid_basis();
 
 /// Implements DB::transact(). An empty `name` stands for a transaction that cannot be repeated.
 [[nodiscard]] Result<Bytes> transact(DB& db, std::string_view name, std::string_view arguments,
+                                     const std::function<Result<Bytes>(Attempt&)>& function,
+                                     const CallOptions& options);
+
+/// The same for a database of flotilla/testing.hpp.
+[[nodiscard]] Result<Bytes> transact(TransactionHost& host, std::string_view name, std::string_view arguments,
                                      const std::function<Result<Bytes>(Attempt&)>& function,
                                      const CallOptions& options);
 

@@ -115,7 +115,8 @@ struct Transact<F, Arguments...> {
   }
 
   /// The result stays in this process. If the transaction succeeds, the last run of the function is the one that counts.
-  static Result<R> run(DB& db, F& function, const CallOptions& options) {
+  template <class Database>
+  static Result<R> run(Database& db, F& function, const CallOptions& options) {
     std::optional<Result<R>> last;
     const auto keep = [&](Attempt& attempt) -> Result<Bytes> {
       const Result<R>& result = last.emplace(call(function, attempt));
@@ -126,7 +127,8 @@ struct Transact<F, Arguments...> {
     return std::move(last).value();
   }
 
-  static Result<R> run_named(DB& db, std::string_view name, F& function, const CallOptions& options,
+  template <class Database>
+  static Result<R> run_named(Database& db, std::string_view name, F& function, const CallOptions& options,
                              const Arguments&... arguments) {
     const auto encoded = [&](Attempt& attempt) -> Result<Bytes> {
       return call(function, attempt, arguments...).map([](const auto&... value) {

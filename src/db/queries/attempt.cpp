@@ -21,6 +21,7 @@
 #include "schema/tables/read_checks.hpp"
 #include "state/access/sign_in_rows.hpp"
 #include "state/txn/query_scope.hpp"
+#include "state/txn/txn_state.hpp"
 #include "state/values/row_errors.hpp"
 #include "state/values/shape.hpp"
 

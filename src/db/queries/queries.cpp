@@ -9,25 +9,15 @@
 #include "commands/command_label.hpp"
 #include "db/db_impl.hpp"
 #include "db/queries/built_in_queries.hpp"
+#include "db/queries/query_run.hpp"
 #include "db/tokens/callers.hpp"
-#include "flotilla/detail/cause.hpp"
 #include "flotilla/detail/host.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "flotilla/selection.hpp"
 #include "net/port/stream_gate.hpp"
-#include "state/rows/sessions.hpp"
-#include "state/txn/query_scope.hpp"
 
 namespace flotilla::db {
 namespace {
-
-/// Limits a query to the error codes that a command can return. The caller would mistake any other code for a problem
-/// of this member, and would try another member.
-Error error_of_query(const Error& error) {
-  constexpr std::size_t text_bytes_max = 4096;
-  const bool is_kept = error == Errc::invalid_argument || error == Errc::not_found;
-  return {is_kept ? error.errc() : Errc::command_failed, error.message().substr(0, text_bytes_max), error};
-}
 
 bool is_linearizable(const model::QueryOptions& options) {
   return options.consistency == Consistency::linearizable;
@@ -137,7 +127,7 @@ Result<void> Queries::admit(const ReadTxn& txn, std::string_view name, const mod
     return fail(Errc::unknown_command,
                 "the program of this member offers no SQL. Pass model::sql to Commands::add(). In C, call "
                 "flotilla_options_add_sql(), and in Python, use Commands(sql=True)");
-  return fail(Errc::unknown_command, fmt::format("the program of this member has no query {}", in_quotes(name)));
+  return fail(unknown_query(name));
 }
 
 Result<Queries::Answer> Queries::run_in(const ReadTxn& txn, const Call& call, state::ReadSet* reads) {
@@ -165,47 +155,20 @@ Result<Queries::Answer> Queries::run_in_scope(const ReadTxn& txn, const Call& ca
     return Error(Errc::timeout, fmt::format("the {} did not end in time. Read less at once, or raise the timeout",
                                             call.name == sql_query ? "statement" : "query " + printable(call.name)));
   };
-  detail::QueryScope scope(txn, call.options.caller.name(), stop_reason, reads != nullptr);
-  scope.offer_part = call.offer_part;
+  const auto function = [this, &txn, &call](const Args& args) {
+    const auto& declared = db_.declarations().queries;
+    if (const auto query = declared.find(call.name); query != declared.end()) return query->second->run(txn, args);
+    if (const BuiltInQuery built_in = built_in_query(call.name)) return built_in(db_, txn, args);
+    return offered_->run(call.name, txn, args);
+  };
+  QueryRun run(txn, call.name, call.options.caller, stop_reason, reads != nullptr);
+  run.scope().offer_part = call.offer_part;
   // The permission is checked within the scope, so the token's row joins the read set, and revoking the token
   // invalidates a live query.
-  Result<Bytes> result = admit(txn, call.name, call.options.caller).and_then([&] { return invoke(txn, call); });
-  if (reads != nullptr) *reads = scope.take_reads();
-  // An interruption or a read error takes precedence, because it may have caused whatever the query returned or threw.
-  if (scope.interruption()) return fail(*scope.interruption());
-  if (txn.error()) return fail(*txn.error());
-  if (!result) return fail(std::move(result.error()));
-  if (result->size() > state::Sessions::result_bytes_max) {
-    return fail(Errc::command_failed,
-                fmt::format("the result of the query {} has {} bytes, over the limit of {}. Return it in pages",
-                            printable(call.name), result->size(), state::Sessions::result_bytes_max));
-  }
-  return Answer{std::move(*result), txn.index()};
-}
-
-Result<Bytes> Queries::invoke(const ReadTxn& txn, const Call& call) const {
-  Result<Bytes> result;
-  const detail::ThrowingReads throwing(detail::ReadTxnState::of(txn));
-  const auto thrown = net::thrown_by([&] {
-    const std::vector<std::string_view> args(call.args.begin(), call.args.end());
-    try {
-      const auto& declared = db_.declarations().queries;
-      if (const auto query = declared.find(call.name); query != declared.end()) {
-        result = query->second->run(txn, Args(args));
-      } else if (const BuiltInQuery built_in = built_in_query(call.name)) {
-        result = built_in(db_, txn, Args(args));
-      } else {
-        result = offered_->run(call.name, txn, Args(args));
-      }
-    } catch (const model::Rejected& rejected) {
-      result = fail(rejected.error());
-    }
-  });
-  if (thrown) {
-    result = fail(Errc::command_failed, fmt::format("the query {} threw an exception: {}", call.name, *thrown),
-                  detail::Cause::quotes_data);
-  }
-  return result ? std::move(result) : fail(error_of_query(result.error()));
+  Result<Bytes> result =
+      admit(txn, call.name, call.options.caller).and_then([&] { return run.invoke(std::cref(function), call.args); });
+  if (reads != nullptr) *reads = run.scope().take_reads();
+  return run.finish(std::move(result));
 }
 
 Result<model::Functions> Queries::describe(const model::Caller& caller) {

@@ -74,7 +74,6 @@ class Queries {
   Result<Answer> run_now(const Call& call);
   Result<Answer> run_in_scope(const ReadTxn& txn, const Call& call, state::ReadSet* reads);
   void count(std::string_view name, Duration time, const Result<Answer>& answer);
-  Result<Bytes> invoke(const ReadTxn& txn, const Call& call) const;
 
   detail::DbImpl& db_;
   /// Of the declared queries. It does not change, so threads that run queries share no lock for it.
