@@ -42,22 +42,23 @@ template <class Word>
 #endif
 }
 
+[[gnu::always_inline]] inline void add_16_bytes(std::uint64_t& state, const char*& at) noexcept {
+  step<std::uint64_t>(state, at);
+  step<std::uint64_t>(state, at);
+}
+
 /// The state is the complement of the checksum so far. Requires: has_instructions.
 [[gnu::always_inline]] inline void add(std::uint64_t& state, std::string_view bytes) noexcept {
   const char* at = bytes.data();
   const std::size_t size = bytes.size();
-  const auto add_16_bytes = [&] {
-    step<std::uint64_t>(state, at);
-    step<std::uint64_t>(state, at);
-  };
   if (size >= 32) {
     const char* const end = at + (size & ~std::size_t{31});
     do {
-      add_16_bytes();
-      add_16_bytes();
+      add_16_bytes(state, at);
+      add_16_bytes(state, at);
     } while (at != end);
   }
-  if ((size & 16) != 0) add_16_bytes();
+  if ((size & 16) != 0) add_16_bytes(state, at);
   if ((size & 8) != 0) step<std::uint64_t>(state, at);
   if ((size & 7) == 0) return;
   if ((size & 4) != 0) step<std::uint32_t>(state, at);
