@@ -5,11 +5,21 @@
 #include <span>
 #include <utility>
 
+#include "engine/lmdb/mapped_pages.hpp"
+
 namespace flotilla::state {
 namespace {
 
 bool is_relative(MDB_cursor_op op) noexcept {
   return op == MDB_NEXT || op == MDB_PREV || op == MDB_NEXT_NODUP || op == MDB_NEXT_DUP;
+}
+
+/// Damage to a position or a page number can lead a cursor to an intact pair that belongs elsewhere. `from` is the key that the
+/// move has left or sought.
+bool is_in_order(MDB_cursor_op op, std::string_view from, std::string_view found) noexcept {
+  if (op == MDB_SET_RANGE) return compare_keys(found, from) >= 0;
+  if (!is_relative(op)) return true;
+  return op == MDB_PREV ? compare_keys(found, from) < 0 : compare_keys(found, from) > 0;
 }
 
 }  // namespace
@@ -24,8 +34,11 @@ class CheckedPairs::Verifying final : public PairCursor {
 
   int move(MDB_cursor_op op, KeyValue& pair) override {
     if (std::exchange(is_damaged_next_, false) && is_relative(op)) return lmdb::wrong_pair;
+    const std::string_view from = op == MDB_SET_RANGE ? pair.first : last_key_;
     if (const int code = stored_->move(op, pair); code != 0) return code;
-    if (!owner_.is_intact(pair.first, pair.second)) return owner_.found_damage(dbi_, pair.first);
+    if (!owner_.is_intact(pair.first, pair.second) || !is_in_order(op, from, pair.first))
+      return owner_.found_damage(dbi_, pair.first);
+    last_key_ = pair.first;
     pair.second.remove_suffix(pair_checksum_bytes);
     return 0;
   }
@@ -35,14 +48,18 @@ class CheckedPairs::Verifying final : public PairCursor {
     std::span<const KeyValue> stored;
     if (const int code = stored_->read_many(op, stored); code != 0) return code;
     KeyValue* checked = run_.pairs;
+    const int direction = op == MDB_PREV ? -1 : 1;
+    std::string_view last_key = last_key_;
     for (const auto& [key, bytes] : stored) {
-      if (!owner_.is_intact(key, bytes)) [[unlikely]] {
+      if (!owner_.is_intact(key, bytes) || compare_keys(key, last_key) * direction <= 0) [[unlikely]] {
         is_damaged_next_ = true;
         if (const int code = owner_.found_damage(dbi_, key); checked == run_.pairs) return code;
         break;
       }
+      last_key = key;
       std::construct_at(checked++, key, std::string_view(bytes.data(), bytes.size() - pair_checksum_bytes));
     }
+    last_key_ = last_key;
     pairs = {run_.pairs, checked};
     return 0;
   }
@@ -57,6 +74,7 @@ class CheckedPairs::Verifying final : public PairCursor {
   CheckedPairs& owner_;
   const MDB_dbi dbi_;
   const std::unique_ptr<PairCursor> stored_;
+  std::string_view last_key_;  ///< it stays valid, because the cursor ends before the next write
   bool is_damaged_next_ = false;
   Run run_;
 };

@@ -4,6 +4,7 @@
 
 #include <doctest/doctest.h>
 
+#include "engine/lmdb/page.hpp"
 #include "state/copies/content.hpp"
 #include "state/support.hpp"
 #include "state/txn/verification.hpp"
@@ -152,6 +153,36 @@ TEST_CASE("a large value that an earlier read has verified is checked again") {
     REQUIRE(flotilla::test::change_bytes(rig.data_file(), "balance 100", "balance 900") > 0);
     CHECK_FALSE(txn.table("t").get("k"));
     CHECK(rig.run(read).error() == Errc::diverged);
+  });
+}
+
+TEST_CASE("a scan that damage leads to an intact pair of another place is refused") {
+  in_both_engines([](Rig& rig) {
+    for (const char* const key : {"a", "b", "c", "d", "e"}) REQUIRE(rig.command("put", {"t", key, "value"}));
+    REQUIRE(rig.store().disk().checkpoint());
+    const std::string_view map = rig.store().databases().get()->environment().map();
+    const ReadTxn before = rig.read();
+    const auto offset = before.table("t").get("a").value().data() - map.data();
+    const auto positions =
+        offset - offset % ::sysconf(_SC_PAGESIZE) + std::ptrdiff_t{flotilla::state::page_header_bytes};
+    std::fstream file(rig.data_file(), std::ios::in | std::ios::out | std::ios::binary);
+    file.seekp(positions + 2).write(map.data() + positions + 6, 2).flush();  // "d" takes the place of "b"
+    for (const bool backward : {false, true}) {
+      const auto in_range = [&](const flotilla::Table& table) {
+        for (const auto [key, value] : backward ? table.all_backward() : table.all()) CHECK(value == "value");
+      };
+      const auto with_cursor = [&](const flotilla::Table& table) {
+        flotilla::Cursor cursor = table.cursor();
+        for (bool found = backward ? cursor.last() : cursor.first(); found;)
+          found = backward ? cursor.previous() : cursor.next();
+      };
+      const auto read = [&](const auto& walk) {
+        const ReadTxn txn = flotilla::detail::for_application(rig.store().read()).value();
+        walk(txn.table("t"));
+      };
+      CHECK_THROWS_AS(read(in_range), ReadError);
+      CHECK_THROWS_AS(read(with_cursor), ReadError);
+    }
   });
 }
 
