@@ -129,7 +129,7 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
     Decoder in(frame.body.view());
     if (frame.type == client::answer_frame) {
       const Result<Bytes> answer = client::decode_result(in);
-      if (!answer && model::is_denied(answer.error())) deny(answer.error());
+      if (!answer) model::is_denied(answer.error()) ? deny(answer.error()) : link_->leave(answer.error());
     }
     if (frame.type != client::news_frame || restart_at_.load() != never) return;
     const client::NewsFrame news = client::decode_news(in);

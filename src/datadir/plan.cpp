@@ -191,9 +191,9 @@ std::string damaged_database(const Error& damage) {
 
 Error damaged_alone(const Error& damage, std::string_view consequence) {
   return {Errc::damaged,
-          fmt::format("{}, so {}, and no other voter can repair it. Stop the member, and {}. See {}",
-                      damaged_database(damage), consequence, detail::row_of(detail::Cause::wrong_checksum).advice,
-                      damage_page),
+          fmt::format(
+              "{}, so {}, and no other voter can repair it. Stop the member, which may not start again, and {}. See {}",
+              damaged_database(damage), consequence, detail::row_of(detail::Cause::wrong_checksum).advice, damage_page),
           damage};
 }
 

@@ -64,10 +64,12 @@ Error begins_too_late(const std::filesystem::path& member_dir, Index first) {
 
 Error with_command_advice(const Error& error) {
   if (error != Errc::unknown_command) return error;
-  return {Errc::unknown_command,
-          fmt::format("{}. Use a program that has all commands of the application: see flotilla/replay.hpp",
-                      error.message()),
-          error};
+  return {
+      Errc::unknown_command,
+      fmt::format("{}. Use a program that has all commands of the application: see flotilla/replay.hpp. If the members "
+                  "run with a table file, pass it here too, with --tables",
+                  error.message()),
+      error};
 }
 
 Result<std::unique_ptr<History>> History::open(const ReplayOptions& options) {

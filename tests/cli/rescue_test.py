@@ -535,6 +535,18 @@ class Rescue(ProgramCase):
         member = self.member('one', '--redis')
         self.assertIn(b'value of a!', self.redis(member, 'MGET a'))
 
+    def test_each_way_to_list_a_damaged_table_names_the_row(self):
+        member = self.member('one')
+        self.write(member, 'a')
+        member.run('checkpoint')
+        self.damage(member.directory, 'state/data.mdb', 'a')
+        row = 'in table t at the key'
+        self.assertIn(row, self.refusal('ls', '-c', member.address, 't'))
+        self.assertIn(row, self.refusal('export', '-c', member.address, 't', self.files / 'rows.jsonl'))
+        status, text, _ = member.http('GET', '/tables/t')
+        self.assertGreaterEqual(status, 500)
+        self.assertIn(row, text)
+
     def test_changed_results_are_not_accepted_on_a_large_database_that_is_damaged(self):
         for changed, finding in ('a', 'checksum'), ('key', 'out of order'):
             member = self.member(changed)

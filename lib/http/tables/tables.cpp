@@ -106,6 +106,8 @@ asio::awaitable<void> list_rows(Exchange& exchange) {
   wanted->between = lines ? "" : ",";
   const auto rows = std::make_shared<RowJsonWriter>(
       txn, std::move(*wanted), lines ? "" : fmt::format("{{\"index\":{},\"rows\":[", txn->index().value));
+  rows->read_piece(std::chrono::milliseconds(1));  // while an error can still be the status
+  if (txn->error()) co_return co_await exchange.send(*txn->error());
   co_await exchange.begin_stream(type);
   co_await send_rows(exchange, rows);
   if (txn->error()) co_return exchange.client.close();  // the answer has begun, so only its end can be missing

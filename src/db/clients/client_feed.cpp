@@ -8,6 +8,7 @@
 #include "client/protocol.hpp"
 #include "db/db_impl.hpp"
 #include "db/tokens/client_permissions.hpp"
+#include "db/tokens/end_users.hpp"
 
 namespace flotilla::db {
 namespace {
@@ -139,9 +140,13 @@ struct ClientFeed::Wait {
   }
 };
 
-ClientFeed::ClientFeed(detail::DbImpl& db, std::shared_ptr<client::FrameStream> frames, Subscribe wanted,
-                       model::Caller caller)
-    : db_(db), frames_(std::move(frames)), wanted_(std::move(wanted)), caller_(std::move(caller)) {}
+ClientFeed::ClientFeed(detail::DbImpl& db, std::shared_ptr<client::FrameStream> frames, std::uint64_t request_id,
+                       Subscribe wanted, model::Caller caller)
+    : db_(db),
+      frames_(std::move(frames)),
+      request_id_(request_id),
+      wanted_(std::move(wanted)),
+      caller_(std::move(caller)) {}
 
 ClientFeed::~ClientFeed() = default;
 
@@ -204,7 +209,11 @@ void ClientFeed::take(Found& found) {
 
 void ClientFeed::send_content() {
   const auto frame = content_->next(Turn());
-  if (content_->error()) return frames_->close();
+  if (const std::optional<Error> error = content_->error()) {
+    client::send_answer(*frames_, request_id_,
+                        shown_to(caller_, Result<std::string>(fail(*error)), db_.options().log_sink));
+    return end();
+  }
   if (!frame) {
     awaits_turn_ = true;
     return frames_->post([self = shared_from_this()] {

@@ -23,7 +23,8 @@ namespace flotilla::db {
 /// feed. If that is too short, the client gets the whole content again. Thread: that of the stream.
 class ClientFeed final : public ClientFlow, public std::enable_shared_from_this<ClientFeed> {
  public:
-  ClientFeed(detail::DbImpl& db, std::shared_ptr<client::FrameStream> frames, Subscribe wanted, model::Caller caller);
+  ClientFeed(detail::DbImpl& db, std::shared_ptr<client::FrameStream> frames, std::uint64_t request_id,
+             Subscribe wanted, model::Caller caller);
   ~ClientFeed() override;
 
   void go_on() override;
@@ -41,6 +42,7 @@ class ClientFeed final : public ClientFlow, public std::enable_shared_from_this<
 
   detail::DbImpl& db_;
   const std::shared_ptr<client::FrameStream> frames_;
+  const std::uint64_t request_id_;  ///< a second answer to it says why the content cannot be read
   Subscribe wanted_;
   const model::Caller caller_;
   std::unique_ptr<Content> content_;  ///< set while the client gets the whole content

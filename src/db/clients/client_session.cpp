@@ -522,7 +522,7 @@ void ClientSession::begin_feed(const Request& request, Subscribe wanted) {
   }
   if (!ends_with_token()) return;
   answer(request, std::string());
-  flow_ = std::make_shared<ClientFeed>(db_, frames_, std::move(wanted), caller_);
+  flow_ = std::make_shared<ClientFeed>(db_, frames_, request.id, std::move(wanted), caller_);
   flow_->go_on();
 }
 
