@@ -289,7 +289,7 @@ TEST_SUITE("process.calls") {
     const TempDir directory;
     auto db = std::make_unique<DB>(open(quiet_options(directory / "data")));
     put(*db, "k", "v");
-    std::optional<ReadTxn> txn = std::move(db->read().value());
+    std::optional<ReadTxn> txn = db->read().value();
     const std::string_view view = txn->table("t").get("k").value();
     REQUIRE(db->close().has_value());
     CHECK(view == "v");

@@ -13,7 +13,6 @@ namespace flotilla::test {
 inline std::string hinted_keys(const Commands& commands, const std::string& name,
                                std::span<const std::string_view> args) {
   struct Listed final : Commands::Keys {
-    virtual ~Listed() = default;
     void add_key(std::string_view table, std::string_view key) override {
       text.append(table).append(":").append(key).append(" ");
     }
