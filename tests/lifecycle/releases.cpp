@@ -48,6 +48,14 @@ bool is_of_earlier_rollback(const World& world, std::size_t restarted, const std
   return false;
 }
 
+/// After a power loss, a member may have to run an entry again that needs an index which an earlier edit has suspended.
+bool lacks_suspended_index(const World& world, std::size_t member, const std::string& line) {
+  return std::ranges::any_of(world.features(), [&](const auto& part) {
+    return part->rollout.is_pending() && part->versions[part->rollout.installed[member]].suspends_indexes &&
+           says(line, {fmt::format("member {}:", member), "needs the index " + part->name + "."});
+  });
+}
+
 /// Whether the member gets a wrong edit of a table's writes, while its present program has yet to build an index of that table.
 /// The others may build it while the member is down. Its start then has no keys to compare, so only their votes can show that it
 /// computes other ones. Requires: the member has applied all entries, if the edit changes writes.
@@ -91,7 +99,8 @@ Result<void> install(World& world, std::size_t member, const Program& program, b
       world.count("a killed member starts with another program");
     }
     const auto is_news = [&](const std::string& line) {
-      return is_changed_replay(line) && !is_of_earlier_rollback(world, member, line);
+      return is_changed_replay(line) && !is_of_earlier_rollback(world, member, line) &&
+             (how != Stop::power_loss || !lacks_suspended_index(world, member, line));
     };
     if (const auto line = std::ranges::find_if(world.warnings(), is_news); line != world.warnings().end()) {
       if (!may_replay_differently) throw Violation("a right edit changes what an entry does", *line);
