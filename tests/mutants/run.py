@@ -131,6 +131,7 @@ def checks(seeds):
         Check("recovery", "tests/repair/test_recovery", times=2),
         Check("doctor", "tests/repair/test_doctor", times=2),
         Check("flipped_bit", "tests/member/test_flipped_bit", times=2),
+        Check("flipped_bits", "tests/model/test_flipped_bits"),
         Check("repairs", program, times=2, script="tests/cli/repairs_test.py"),
         Check("rescue", program, times=2, script="tests/cli/rescue_test.py"),
         Check("usage", program, times=2, script="tests/cli/usage_test.py"),
