@@ -62,7 +62,13 @@ Storage::Storage(const Context& context, Replication& replication, Applying& app
                   .checkpoints = checkpoints_,
                   .compaction = compaction_,
                   .snapshots = snapshots_},
-                 context.options) {}
+                 context.options) {
+  keep_records_for_others();  // a checkpoint may come before the first tick
+}
+
+void Storage::keep_records_for_others() {
+  checkpoints_.keep_records_for_others(driver_.core().configuration().members.size() > 1);
+}
 
 void Storage::compact(const Trouble& trouble, Compaction::Done done) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
@@ -100,7 +106,7 @@ bool Storage::wants_compaction() {
 void Storage::tick(const Trouble& trouble) {
   journaling_.tick();
   scrubber_.tick();
-  checkpoints_.keep_records_for_others(driver_.core().configuration().members.size() > 1);
+  keep_records_for_others();
   checkpoints_.tick();
   if (wants_compaction()) compact(trouble, [](const Result<void>&) {});
   snapshots_.tick();

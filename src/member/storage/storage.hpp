@@ -47,6 +47,7 @@ class Storage {
   void report(Status& status) const;
 
  private:
+  void keep_records_for_others();
   bool wants_compaction();
   void drop_damaged_log(Index first);
 
