@@ -124,6 +124,7 @@ TEST_CASE("a conversion changes nothing if the disk lacks room, or a value has c
   image.disk.set_capacity(pages.size() * 3 / 2);
   const auto full = image.convert(image.disk);
   CHECK(full.error() == Errc::disk_full);
+  CHECK(full.error().message().find("MiB are needed") != std::string::npos);  // so it has not filled the disk first
   CHECK(is_unchanged());
   CHECK((image.disk.contents(image.pages_file) == pages));
 

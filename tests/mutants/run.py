@@ -96,7 +96,7 @@ def checks(seeds):
         Check("files", "tests/files/test_files"),
         Check("log", "tests/log/test_log"),
         Check("state", "tests/state/test_state"),
-        Check("buffer", "tests/state/test_buffer"),
+        Check("buffer", "tests/engine/test_buffer"),
         Check("db", "tests/db/test_db", times=2),
         Check("lib", "tests/lib/test_lib"),
         Check("views", "tests/state/test_views"),
