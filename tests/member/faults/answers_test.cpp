@@ -225,6 +225,18 @@ TEST_CASE("an answer stays although one of its two voters is lost and the third 
   members.check_settled_on("b");
 }
 
+TEST_CASE("an entry that has failed takes no effect when a power loss makes it run again") {
+  Stamping members("abc");
+  CHECK(members.call(0, "stamp").error() == Errc::command_failed);
+  members.check_settled_on(std::nullopt);
+  members.scheduler.run_for(1s);
+  members.write(0, 1);
+  for (const auto& member : members.all) member->lose_power([] { return false; });
+  members.letters = "aaa";
+  members.start_all();
+  members.check_settled_on(std::nullopt);
+}
+
 TEST_CASE("after a power loss, a voter that is far behind takes the snapshot of the only other one") {
   Supervised members;
   for (const auto& member : members.all) {
