@@ -5,8 +5,10 @@ usage: upgrade.py OLD_BUILD NEW_BUILD [TEST...], where both are build directorie
 """
 import http.client
 import json
+import os
 import pathlib
 import shutil
+import signal
 import sys
 import tempfile
 import threading
@@ -71,18 +73,37 @@ class Upgrade(unittest.TestCase):
             member.wait()
         first, second, lagging = self.members
         self.counters = [Counter(first), Counter(second)]
-        self.counters[0].advance(50)
-        lagging.kill()
+        self.kill_after_checkpoints(lagging)
         self.counters[0].advance(50)
         work(first)
+        self.kill_after_checkpoints(first, second)
         for counter in self.counters:
-            counter.advance(100)
-        for member in first, second:
-            member.process.kill()
-        for member, counter in zip(self.members, self.counters):
-            member.kill()
             counter.join()
             self.assertIsNone(counter.failure)
+
+    def kill_after_checkpoints(self, *members):
+        """Leaves at least 100 entries to replay. A member may take a checkpoint at any time, so it is frozen while this looks."""
+        def checkpoint_of(member):
+            # It calls no directory sound while the member lives, and does not read the log then.
+            return json.loads(self.new.attempt('doctor', '--json', member.directory).stdout)['checkpoint']['index']
+
+        def freeze_with_tails():
+            for counter in self.counters:
+                counter.advance(100)
+            applied = min(member.status()['applied_index'] for member in members)
+            for member in members:
+                member.process.send_signal(signal.SIGSTOP)
+            for member in members:
+                os.waitpid(member.process.pid, os.WUNTRACED)
+            if max(map(checkpoint_of, members)) + 150 < applied:  # a leader may not have written its newest entries
+                return True
+            for member in members:
+                member.process.send_signal(signal.SIGCONT)
+            return False
+        wait_until('the logs are well ahead of the checkpoints', freeze_with_tails)
+        for member in members:
+            member.kill()
+        for member in members:
             report = json.loads(self.new.run('doctor', '--json', member.directory))
             self.assertLess(report['checkpoint']['index'] + 100, report['log']['last_index'])
 
