@@ -73,21 +73,21 @@ class Upgrade(unittest.TestCase):
             member.wait()
         first, second, lagging = self.members
         self.counters = [Counter(first), Counter(second)]
-        self.kill_after_checkpoints(lagging)
+        self.kill_with_entries_to_replay(lagging)
         self.counters[0].advance(50)
         work(first)
-        self.kill_after_checkpoints(first, second)
+        self.kill_with_entries_to_replay(first, second)
         for counter in self.counters:
             counter.join()
             self.assertIsNone(counter.failure)
 
-    def kill_after_checkpoints(self, *members):
+    def kill_with_entries_to_replay(self, *members):
         """Leaves at least 100 entries to replay. A member may take a checkpoint at any time, so it is frozen while this looks."""
         def checkpoint_of(member):
-            # It calls no directory sound while the member lives, and does not read the log then.
+            # For a member that still runs, `doctor` exits with an error, but reports the checkpoint.
             return json.loads(self.new.attempt('doctor', '--json', member.directory).stdout)['checkpoint']['index']
 
-        def freeze_with_tails():
+        def freeze_if_logs_are_ahead():
             for counter in self.counters:
                 counter.advance(100)
             applied = min(member.status()['applied_index'] for member in members)
@@ -100,7 +100,7 @@ class Upgrade(unittest.TestCase):
             for member in members:
                 member.process.send_signal(signal.SIGCONT)
             return False
-        wait_until('the logs are well ahead of the checkpoints', freeze_with_tails)
+        wait_until('the logs are well ahead of the checkpoints', freeze_if_logs_are_ahead)
         for member in members:
             member.kill()
         for member in members:
