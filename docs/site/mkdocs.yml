@@ -26,7 +26,7 @@ nav:
           - docs/commands.md
           - docs/tables.md
           - docs/rules.md
-          - docs/schema-changes.md
+          - docs/changing.md
           - docs/reading.md
           - docs/queries.md
           - docs/sql.md

@@ -13,6 +13,7 @@
 #include "flotilla/caller.hpp"
 #include "flotilla/completion.hpp"
 #include "flotilla/error.hpp"
+#include "flotilla/signature.hpp"
 #include "flotilla/types.hpp"
 
 namespace flotilla {
@@ -31,6 +32,8 @@ struct QueryOptions {
   std::optional<std::chrono::milliseconds> timeout = {};
   /// See CallOptions::caller.
   Caller caller = {};
+  /// See CallOptions::signature.
+  SharedSignature signature = {};
 };
 
 template <class R = Bytes>

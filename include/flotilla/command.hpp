@@ -47,7 +47,8 @@ template <class R>
 class FutureOf;
 
 namespace model {
-struct Needs;  // model/needs.hpp
+class Feature;  // model/feature.hpp
+struct Needs;   // model/needs.hpp
 template <class Signature>
 class Query;  // model/query.hpp
 }  // namespace model
@@ -161,6 +162,7 @@ struct CommandTypes {
   std::vector<std::string> parameter_meanings = {};  ///< also with the names of enumerators and alternatives
   std::string result_meaning = {};
   std::vector<std::string> parameter_names = {};  ///< empty unless the Command has them
+  std::string signature = {};  ///< see TypeSignature. Unlike the meanings, it has the defaults of the fields
 };
 
 /// Describes a command to callers that discover the commands at run time.
@@ -186,7 +188,7 @@ struct CommandInfo {
 ///
 /// A follower may run a command long after its call, and a member runs its newest ones again after a power loss. An old
 /// version must therefore stay registered, and must give the same results, as long as the log of a member may contain
-/// it. Status::old_versions says how long that is.
+/// it. Status::old_versions says how long that is. To change code that several commands share, declare a model::Feature.
 class Commands {
  public:
   static constexpr std::size_t name_bytes_max = 128;
@@ -234,7 +236,7 @@ class Commands {
   Commands& add_removing(const Command<Signature>& command, unsigned version, F run) {
     return add_typed(command.signature(), version, true, command.function(static_cast<F&&>(run)));
   }
-  /// Registers tables and sequences of model.hpp, or model::tokens.
+  /// Registers tables, sequences and features of model.hpp, or model::tokens.
   template <class First, class... More>
   requires is_declaration<First, More...> Commands& add(const First& table, const More&... more) {
     table.flotilla_declaration().add_to(*this);
@@ -265,6 +267,14 @@ class Commands {
   template <class Signature, class F, std::same_as<model::Needs> First, std::same_as<model::Needs>... More>
   Commands& add_removing(const Command<Signature>& command, F run, const First& needs, const More&... more) {
     return add_removing(command, 1, std::move(run), needs, more...);
+  }
+  /// Registers a feature (model/feature.hpp) that stays off until indexes are ready and layouts have begun.
+  template <std::same_as<model::Feature> Feature, std::same_as<model::Needs> First, std::same_as<model::Needs>... More>
+  Commands& add(const Feature& feature, const First& needs, const More&... more) {
+    feature.add_to(*this);
+    feature.add_needs(*this, needs);
+    (feature.add_needs(*this, more), ...);
+    return *this;
   }
   /// Registers a query (model/query.hpp). `run` takes a model::Reader and the declared parameters, and returns the declared result
   /// or a Result of it. Until it has what it `needs`, it fails with model::NotReady.

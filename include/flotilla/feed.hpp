@@ -37,6 +37,7 @@
 #include <string>
 #include <string_view>
 
+#include "flotilla/signature.hpp"
 #include "flotilla/txn.hpp"
 #include "flotilla/types.hpp"
 #include "flotilla/write.hpp"
@@ -100,6 +101,8 @@ struct Subscribe {
   /// this member does not know the changes since then, or if it had other data there, the handler first gets a
   /// view. A member that has restarted knows only the changes since its first subscription. Default: begin with a view.
   std::optional<FeedPosition> from = {};
+  /// For the library: the types in which a Client wants the rows of `table`.
+  SharedSignature signature = {};
 };
 
 namespace detail {

@@ -1,4 +1,4 @@
-// Tables with a stored schema, declared indexes and online migrations. docs/tables.md and docs/schema-changes.md teach them.
+// Tables with a stored schema, declared indexes and online migrations. docs/tables.md and docs/changing.md teach them.
 // This header also includes queries (model/query.hpp) and named tokens (model/tokens.hpp).
 //
 //   #include <iostream>
@@ -32,8 +32,10 @@
 #include "flotilla/model/corrections.hpp"
 #include "flotilla/model/edits.hpp"
 #include "flotilla/model/errors.hpp"
+#include "flotilla/model/feature.hpp"
 #include "flotilla/model/folded.hpp"
 #include "flotilla/model/index.hpp"
+#include "flotilla/model/interface.hpp"
 #include "flotilla/model/layout.hpp"
 #include "flotilla/model/origin.hpp"
 #include "flotilla/model/query.hpp"

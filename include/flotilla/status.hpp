@@ -94,6 +94,20 @@ struct OldVersion {
   friend bool operator==(const OldVersion&, const OldVersion&) = default;
 };
 
+/// A feature that this program registers (model/feature.hpp).
+struct FeatureStatus {
+  std::string name;
+  bool is_on = false;          ///< for the next command
+  std::string waits_for = {};  ///< if it is off: a voter that lacks it, or a part of the migration
+  /// Whether the program has the branches without the feature, that is, it does not register it as model::finished().
+  bool has_old_branches = true;
+  /// Whether the log of this member may still have a call that ran without the feature, or a later call may. If no member needs the old
+  /// branches any more, you can delete them.
+  bool needs_old_branches = true;
+
+  friend bool operator==(const FeatureStatus&, const FeatureStatus&) = default;
+};
+
 /// Values marked with * are updated once per tick, which is a fifth of Options::heartbeat_interval. An idle database of
 /// one member ticks only once per second.
 struct Status {
@@ -196,6 +210,8 @@ struct Status {
   bool fenced = false;
   /// The old versions of commands in this program.
   std::vector<OldVersion> old_versions;
+  /// The features of this program, sorted by name.
+  std::vector<FeatureStatus> features;
   /// The commands of this program whose arguments are encoded by msgpack (typed.hpp).
   std::vector<std::string> typed_commands;
   /// Why this member knows no leader, if it has found out: for example, which address does not answer, or which member

@@ -177,15 +177,21 @@ class Cluster {
                                       std::initializer_list<std::string_view> args);
   [[nodiscard]] Result<Bytes> command(std::size_t member, std::string_view name,
                                       std::span<const std::string_view> args);
-  /// Does the same for a typed command (typed.hpp).
+  /// Does the same for a typed command (typed.hpp). With the Command of an earlier release, this behaves as a Client of that release does.
   template <class R, class... P>
   [[nodiscard]] Result<R> call(std::size_t member, const Command<R(P...)>& typed, const Passed<P>&... args) {
-    return typed.result(command(member, typed.name(), typed.arguments(args...)));
+    return call(member, typed(args...));
+  }
+  template <class R>
+  [[nodiscard]] Result<R> call(std::size_t member, const CallOf<R>& typed, CallOptions options = {}) {
+    options.signature = typed.signature;
+    return typed.result(command_and_wait(member, typed.name, typed.views(), options));
   }
   /// Calls a typed command without waiting: `cluster.command(0, transfer("alice", "bob", 1), [](Result<Cents> left) {})`.
   template <class R>
   void command(std::size_t member, const CallOf<R>& typed, std::type_identity_t<CompletionOf<R>> done,
-               const CallOptions& call = {}) {
+               CallOptions call = {}) {
+    call.signature = typed.signature;
     auto decode = [done = std::move(done)](const Result<Bytes>& result) {
       if (done) done(CallOf<R>::result(result));
     };
@@ -198,8 +204,8 @@ class Cluster {
     return query(member, typed(args...));
   }
   template <class R>
-  [[nodiscard]] Result<R> query(std::size_t member, const model::QueryCall<R>& call,
-                                const model::QueryOptions& options = {}) {
+  [[nodiscard]] Result<R> query(std::size_t member, const model::QueryCall<R>& call, model::QueryOptions options = {}) {
+    options.signature = call.signature;
     return call.result(query(member, call.name, call.args, options));
   }
   [[nodiscard]] Result<model::Answer<Bytes>> query(std::size_t member, std::string_view name,
@@ -288,6 +294,8 @@ class Cluster {
  private:
   struct Parts;
   std::shared_ptr<detail::TransactionHost> host(std::size_t member);
+  Result<Bytes> command_and_wait(std::size_t member, std::string_view name, std::span<const std::string_view> args,
+                                 const CallOptions& call);
 
   std::unique_ptr<Parts> parts_;
 };

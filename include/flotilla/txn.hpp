@@ -143,6 +143,9 @@ constexpr LogTime add_safely(LogTime start, std::chrono::duration<Rep, Period> s
 
 template <class R>
 struct CallOf;  // typed.hpp
+namespace model {
+class Feature;  // model/feature.hpp
+}
 
 using KeyValue = std::pair<std::string_view, std::string_view>;
 
@@ -570,6 +573,10 @@ class WriteTxn {
   std::vector<ReadTxn::Timer> timers(std::size_t count_max = 1000, std::string_view after = {}) const;
   /// Cancels a timer. Returns false if its command has run, or if the timer was already cancelled.
   bool cancel(std::string_view timer);
+
+  /// Returns whether a feature (model/feature.hpp) is on at this log entry. All members and all replays get the same answer. If the
+  /// program has not registered the feature, this throws, and the command fails with invalid_argument.
+  bool has(const model::Feature& feature) const;
 
   /// Returns the time at which the leader accepted this command; see LogTime.
   LogTime time() const;

@@ -47,6 +47,7 @@
 #include "flotilla/detail/key_parts.hpp"
 #include "flotilla/detail/member_names.hpp"
 #include "flotilla/detail/pack.hpp"
+#include "flotilla/detail/signature_cache.hpp"
 #include "flotilla/detail/type_info.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/error.hpp"
@@ -263,6 +264,7 @@ template <class R>
 struct CallOf {
   std::string_view name;
   std::vector<Bytes> args;
+  SharedSignature signature = {};
   /// The views are valid as long as this object.
   std::vector<std::string_view> views() const { return {args.begin(), args.end()}; }
   [[nodiscard]] static Result<R> result(const Result<Bytes>& called) { return detail::decode_result<R>(called); }
@@ -302,7 +304,9 @@ class Command<R(P...)> {
   }
 
   constexpr std::string_view name() const noexcept { return name_; }
-  CallOf<R> operator()(const Passed<P>&... values) const { return {name_, {detail::encode_argument<P>(values)...}}; }
+  CallOf<R> operator()(const Passed<P>&... values) const {
+    return {name_, {detail::encode_argument<P>(values)...}, shared_signature()};
+  }
   /// For functions that take the name and the arguments of any command, such as those of testing.hpp.
   static Arguments arguments(const Passed<P>&... values) { return Arguments({detail::encode_argument<P>(values)...}); }
   /// Decodes what such a function returns. Error: already_applied, if the result is of another type.
@@ -314,6 +318,11 @@ class Command<R(P...)> {
   /// For the library.
   detail::CommandSignature signature() const {
     return {name_, detail::type_list<P...>, &detail::type_info<R>(), parameters_};
+  }
+  /// For the library.
+  SharedSignature shared_signature() const {
+    static constinit detail::SignatureCache known;
+    return known.of_function(detail::type_list<P...>, parameters_, detail::type_info<R>());
   }
   /// Wraps `run` in a command function. If a call has the wrong number of arguments, or an argument of the wrong type,
   /// it fails with invalid_argument on every member, and `run` is not called. If `run` returns an integer that does not

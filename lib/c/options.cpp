@@ -5,6 +5,7 @@
 #include "c/handles.hpp"
 #include "c/signature.hpp"
 #include "flotilla/model/consumers.hpp"
+#include "flotilla/model/feature.hpp"
 #include "flotilla/model/import.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "flotilla/sql.hpp"
@@ -141,6 +142,14 @@ int flotilla_options_add_renamed(flotilla_options* options, const char* from, co
     require(from);
     require(to);
     options->commands.add(detail::NameEdit{from, to});
+  });
+}
+
+int flotilla_options_add_feature(flotilla_options* options, const char* name, int is_finished) {
+  return guarded([&] {
+    require(options, name);
+    const model::Feature feature{std::string_view(name)};
+    options->commands.add(is_finished != 0 ? finished(feature) : feature);
   });
 }
 

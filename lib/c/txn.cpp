@@ -3,6 +3,7 @@
 
 #include "c/boundary.hpp"
 #include "c/handles.hpp"
+#include "flotilla/model/feature.hpp"
 
 using namespace flotilla;
 using namespace flotilla::c;
@@ -141,6 +142,13 @@ int flotilla_txn_time(flotilla_txn* txn, int64_t* time_us) {
   return guarded([&] {
     require(time_us);
     *time_us = of_command(txn).time().time_since_epoch().count();
+  });
+}
+
+int flotilla_txn_has(flotilla_txn* txn, const char* feature, int* is_on) {
+  return guarded([&] {
+    require(feature, is_on);
+    *is_on = of_command(txn).has(model::Feature(std::string_view(feature))) ? 1 : 0;
   });
 }
 

@@ -148,6 +148,8 @@ int flotilla_txn_set_result(flotilla_txn* txn, flotilla_bytes result);
 int flotilla_txn_time(flotilla_txn* txn, int64_t* time_us);
 /// Gives new pseudo-random bits, which are the same on all members.
 int flotilla_txn_random(flotilla_txn* txn, uint64_t* bits);
+/// Gives 1 if a feature is on at this command's log entry, and otherwise 0. The program must have registered it.
+int flotilla_txn_has(flotilla_txn* txn, const char* feature, int* is_on);
 /// Sends a message to the subscribers of a topic on all members, if the command succeeds.
 int flotilla_txn_notify(flotilla_txn* txn, const char* topic, flotilla_bytes message);
 /// Starts a timer, which runs a command once when the time has come. Gives its id, unless `timer` is null.
@@ -222,6 +224,9 @@ int flotilla_options_add_tables(flotilla_options* options, flotilla_bytes text);
 /// Says that a parameter of a typed command, or a field or an enumerator in one, has a new name but the same meaning. A
 /// member needs this if timers wait with the old name.
 int flotilla_options_add_renamed(flotilla_options* options, const char* from, const char* to);
+/// Registers a feature, which is on while all voters have it (docs/changing.md). `is_finished` is not 0 once the program has lost
+/// the branches without it.
+int flotilla_options_add_feature(flotilla_options* options, const char* name, int is_finished);
 
 // --- Typed commands and queries
 //

@@ -2,6 +2,7 @@
 #include "flotilla/health.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <tuple>
 #include <utility>
@@ -357,6 +358,8 @@ Health assess_cluster(const std::vector<MemberAnswer>& answers, const Status& be
   health.steps = best.steps;
   health.notes = judge_steps(best.steps, problems);
   name("migration");
+  std::ranges::move(judge_features(health.members), std::back_inserter(health.notes));
+  name("feature");
   if (decision) health.notes.push_back(std::move(*decision));
   name("faulty_command");
   for (const Status::SuspendedCommand& suspended : best.suspended_commands)

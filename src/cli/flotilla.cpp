@@ -125,7 +125,8 @@ int run(int count, char** words, Commands commands, const web::Routes* routes,
        {add_data, add_query, add_sql, add_watch, add_consumers, add_follow, add_import_rows, add_export, add_import})
     add(program);
   program.group = "Upkeep";
-  for (const auto add : {add_migrate, add_timers, add_upkeep, add_verify, add_secret, add_token, add_completion})
+  for (const auto add :
+       {add_migrate, add_interface, add_timers, add_upkeep, add_verify, add_secret, add_token, add_completion})
     add(program);
   program.group = "A cluster that is stuck at a command";
   for (const auto add : {add_skip, add_suspend}) add(program);

@@ -6,6 +6,7 @@
 #include <mutex>
 #include <random>
 #include <thread>
+#include <unordered_set>
 
 #include <fmt/format.h>
 
@@ -125,14 +126,15 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     Encoder out(body);
     out.bytes(call.request_id).u64(memory).bytes(name).u32(static_cast<std::uint32_t>(args.size()));
     for (const std::string_view arg : args) out.bytes(arg);
-    ask(Ask::command, std::move(body), std::move(done), timeout, lifetime * 1000);
+    ask(Ask::command, std::move(body), std::move(done), timeout, std::move(call.signature), lifetime * 1000);
   }
 
   /// `body`: what follows the head of the request. `lifetime`: see Call.
-  void ask(Ask kind, std::string body, Done done, milliseconds timeout, std::uint64_t lifetime = 0) {
+  void ask(Ask kind, std::string body, Done done, milliseconds timeout, SharedSignature signature = {},
+           std::uint64_t lifetime = 0) {
     if (forked()) return done(fail(Error(Errc::forked)));
     timeout = std::clamp(timeout, milliseconds(0), longest);
-    Call call{kind, std::move(body), std::move(done), Clock::now() + timeout, lifetime};
+    Call call{kind, std::move(body), std::move(done), Clock::now() + timeout, std::move(signature), lifetime};
     std::uint64_t id = 0;
     bool first = false;
     {
@@ -152,12 +154,13 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     send(id);
   }
 
-  Result<Bytes> ask_and_wait(Ask kind, std::string body, milliseconds timeout) {
+  Result<Bytes> ask_and_wait(Ask kind, std::string body, milliseconds timeout, SharedSignature signature = {}) {
     if (is_in_completion()) return fail(Error(Errc::would_deadlock));
     std::promise<Result<Bytes>> promise;
     auto future = promise.get_future();
     ask(
-        kind, std::move(body), [&promise](Result<Bytes> result) { promise.set_value(std::move(result)); }, timeout);
+        kind, std::move(body), [&promise](Result<Bytes> result) { promise.set_value(std::move(result)); }, timeout,
+        std::move(signature));
     return future.get();
   }
 
@@ -195,12 +198,14 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     std::string body;
     Done done;
     Clock::time_point deadline;
+    SharedSignature signature;
     /// A paused member may forward its copy of a command after the cluster has forgotten the request id. To prevent a
     /// second run, all copies expire at the log time `until`, which is `lifetime` microseconds after the first send.
     std::uint64_t lifetime = 0;
     std::uint64_t until = 0;
     std::optional<Clock::time_point> deferred = {};  ///< see renew() and defer()
-    unsigned damaged = 0;                            ///< how often it has met a damaged pair
+    unsigned members_tried = 0;                      ///< that had a damaged pair, or an older program
+    bool has_sent_text = false;                      ///< of its signature, with its last copy
     unsigned sent = 0;                               ///< how often
     std::uint64_t connection = 0;                    ///< on which it was sent last
   };
@@ -223,8 +228,16 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
       const auto left = std::chrono::duration_cast<milliseconds>(call.deadline - Clock::now()).count();
       head.timeout = static_cast<std::uint32_t>(std::clamp<std::int64_t>(left, 0, UINT32_MAX - 1));
       kind = call.kind;
-      body.reserve(call.body.size() + sizeof call.until);
-      body = call.body;
+      constexpr std::size_t head_bytes = 8 + 4 + 1;
+      body.reserve(head_bytes + call.body.size() + sizeof call.until);
+      if (const SharedSignature& signature = call.signature) {
+        // Only an answer proves that the member has the text, because threads may send their calls in another order.
+        call.has_sent_text = !known_signatures_.contains(signature->hash);
+        encode(client::SignatureHead{signature->hash, call.has_sent_text ? signature->text : std::string_view(),
+                                     std::exchange(kind, Ask::with_signature)},
+               body);
+      }
+      body += call.body;
       if (call.until != 0) Encoder(body).u64(call.until);
     }
     if (body.size() > bytes_max) {
@@ -243,6 +256,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
       const std::lock_guard lock(mutex_);
       connected_ = true;
       ++connections_;
+      known_signatures_.clear();
       for (const auto& [id, call] : calls_) ids.push_back(id);
     }
     for (const std::uint64_t id : ids) send(id);
@@ -291,16 +305,18 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   }
 
   bool can_repeat(std::uint64_t id, const Error& error) {
-    const std::size_t members = client::has_met_damage(error) ? link_->known().addresses.size() : 0;
+    const bool is_newer = cause_of(error).has(Cause::newer_caller);
+    const std::size_t members = client::has_met_damage(error) || is_newer ? link_->known().addresses.size() : 0;
     const std::lock_guard lock(mutex_);
     const auto found = calls_.find(id);
     if (found == calls_.end() || !works_anywhere(found->second.kind) || Clock::now() >= found->second.deadline)
       return false;
     const bool has_others = (!options_.only_these && options_.through.empty()) || options_.addresses.size() > 1;
-    // A member without peers keeps its damage, so each address gets only one try.
-    const bool may_be_intact = client::has_met_damage(error) && ++found->second.damaged < members;
-    if (!is_closing(error) && !may_be_intact && !(is_of_member(error) && has_others)) return false;
-    if (found->second.kind == Ask::change && error != Errc::outcome_unknown) --found->second.sent;  // it did nothing
+    // A member without peers keeps its damage, and all may have an older program. So each address gets only one try.
+    const bool may_be_alone = members > 0 && ++found->second.members_tried < members;
+    if (!is_closing(error) && !may_be_alone && !(is_of_member(error) && has_others)) return false;
+    if (is_newer || (found->second.kind == Ask::change && error != Errc::outcome_unknown))
+      --found->second.sent;  // it did nothing
     return true;
   }
 
@@ -311,6 +327,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     if (found == calls_.end()) return;
     Call call = std::move(found->second);
     calls_.erase(found);
+    if (result && call.has_sent_text && call.connection == connections_) known_signatures_.insert(call.signature->hash);
     lock.unlock();
     end(call, std::move(result), answered);
   }
@@ -425,6 +442,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   std::mutex mutex_;
   std::map<std::uint64_t, Call> calls_;
   std::vector<std::shared_ptr<Errand>> errands_;
+  std::unordered_set<std::uint64_t> known_signatures_;  ///< whose texts the member has got on this connection
   std::uint64_t last_id_ = 0;
   bool connected_ = false;
   std::uint64_t connections_ = 0;  ///< so far
@@ -460,7 +478,7 @@ Result<Bytes> ask(const std::shared_ptr<detail::ClientImpl>& impl, client::Ask k
                   const CallOptions& call, std::optional<std::chrono::milliseconds> otherwise = {}) {
   if (!impl) return fail(moved_from());
   const auto timeout = call.timeout.value_or(otherwise.value_or(impl->options().timeout));
-  return impl->ask_and_wait(kind, std::move(body), timeout);
+  return impl->ask_and_wait(kind, std::move(body), timeout, call.signature);
 }
 
 Result<void> change(const std::shared_ptr<detail::ClientImpl>& impl, const services::Change& change,
@@ -687,8 +705,8 @@ Result<model::Answer<Bytes>> client::query_in_parts(Client& client, std::string_
 Result<model::Answer<Bytes>> Client::query(std::string_view name, const std::vector<Bytes>& args,
                                            const model::QueryOptions& options) {
   if (!options.caller.name().empty()) return fail(detail::foreign_caller());
-  return client::decode_answer(
-      ask(impl_, client::Ask::query, client::encode(name, args, options), {.timeout = options.timeout}));
+  return client::decode_answer(ask(impl_, client::Ask::query, client::encode(name, args, options),
+                                   {.timeout = options.timeout, .signature = options.signature}));
 }
 
 void Client::query(std::string_view name, const std::vector<Bytes>& args, detail::AnswerCompletion done,
@@ -698,7 +716,7 @@ void Client::query(std::string_view name, const std::vector<Bytes>& args, detail
   impl_->ask(
       client::Ask::query, client::encode(name, args, options),
       [done = std::move(done)](const Result<Bytes>& bytes) { done(client::decode_answer(bytes)); },
-      options.timeout.value_or(impl_->options().timeout));
+      options.timeout.value_or(impl_->options().timeout), options.signature);
 }
 
 Result<model::LiveQuery> Client::live_query(std::string_view name, std::vector<Bytes> args,

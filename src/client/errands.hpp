@@ -113,7 +113,9 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
   void ask() {
     restart_at_ = never;
     link_->stay(!wanted_.from);
-    link_->send(client::Ask::subscribe, {.id = 1}, client::encode(wanted_));
+    const auto [kind, body] =
+        client::with_signature(wanted_.signature, client::Ask::subscribe, client::encode(wanted_));
+    link_->send(kind, {.id = 1}, body);
   }
   /// The handler may have taken only a part of the news, so it gets the whole content again.
   void restart(std::string_view why) {

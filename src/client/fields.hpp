@@ -42,6 +42,15 @@ void visit_fields(T& old, Visit&& visit) {
   visit("needed", old.needed);
 }
 
+template <Is<FeatureStatus> T, class Visit>
+void visit_fields(T& feature, Visit&& visit) {
+  visit("name", feature.name);
+  visit("is_on", feature.is_on);
+  visit("waits_for", feature.waits_for);
+  visit("has_old_branches", feature.has_old_branches);
+  visit("needs_old_branches", feature.needs_old_branches);
+}
+
 template <Is<SnapshotTransfer> T, class Visit>
 void visit_fields(T& snapshot, Visit&& visit) {
   visit("member", snapshot.member);
@@ -195,6 +204,7 @@ void visit_fields(T& status, Visit&& visit) {
   visit("diverged", status.diverged);
   visit("fenced", status.fenced);
   visit("old_versions", status.old_versions);
+  visit("features", status.features);
   visit("typed_commands", status.typed_commands);
   visit("no_leader", status.no_leader);
   visit("fault", status.fault);

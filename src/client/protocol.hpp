@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/codec.hpp"
@@ -42,6 +43,7 @@ enum class Ask : std::uint8_t {
   events = 20,
   query_in_parts = 21,
   announce_stop = 22,
+  with_signature = 23,
 };
 /// The field of Ask::announce_stop.
 enum class StopIntent : std::uint8_t {
@@ -107,6 +109,27 @@ inline Result<Bytes> decode_result(Decoder& in) {
   in.u64();
   const ErrorHead head = decode_error_head(in);
   return head.code == Errc{} ? Result<Bytes>(Bytes(in.rest())) : fail(head.with(in.rest()));
+}
+
+/// Wraps a request that has a signature. A member needs the text only once on each connection.
+struct SignatureHead {
+  std::uint64_t hash = 0;
+  std::string_view text = {};
+  Ask ask = Ask::hello;
+};
+/// The fields of the wrapped request follow.
+inline void encode(const SignatureHead& head, std::string& to) {
+  Encoder(to).u64(head.hash).bytes(head.text).u8(static_cast<std::uint8_t>(head.ask));
+}
+inline SignatureHead decode_signature_head(Decoder& in) {
+  return {.hash = in.u64(), .text = in.bytes(), .ask = static_cast<Ask>(in.u8())};
+}
+/// For a request that has a connection of its own. Returns its type and its fields.
+inline std::pair<Ask, std::string> with_signature(const SharedSignature& signature, Ask ask, std::string body) {
+  if (!signature) return {ask, std::move(body)};
+  std::string head;
+  encode(SignatureHead{signature->hash, signature->text, ask}, head);
+  return {Ask::with_signature, head + body};
 }
 
 /// A request for pairs of a table, and the answer.

@@ -68,11 +68,12 @@ class RemoteQuery final : public Errand,
 
   void ask() {
     leave_at_ = never;
-    const std::string body = client::encode(wanted_.name, wanted_.args, wanted_.options);
+    const auto [kind, body] = client::with_signature(wanted_.options.signature, client::Ask::live_query,
+                                                     client::encode(wanted_.name, wanted_.args, wanted_.options));
     if (body.size() > link_->request_bytes_max())
       return deny({Errc::entry_too_large,
                    fmt::format("the arguments exceed the member's limit of {} bytes", link_->request_bytes_max())});
-    link_->send(client::Ask::live_query, {.id = 1, .timeout = timeout_}, body);
+    link_->send(kind, {.id = 1, .timeout = timeout_}, body);
   }
   void deny(const Error& why) {
     if (ended_) return;
@@ -89,7 +90,8 @@ class RemoteQuery final : public Errand,
     const bool is_transient = !answer && (client::is_closing(answer.error()) || client::is_of_member(answer.error()) ||
                                           answer.error() == Errc::no_leader);
     const bool may_last =
-        !answer && (answer.error() == Errc::unknown_command || client::has_met_damage(answer.error()));
+        !answer && (answer.error() == Errc::unknown_command || client::has_met_damage(answer.error()) ||
+                    client::has_other_types(answer.error()));
     is_served_ = !is_transient && !may_last;
     if (!is_served_) leave_at_ = Clock::now() + leave_after;
     if (!is_transient) slot_.deliver(answer, log_sink_);

@@ -11,6 +11,11 @@
 
 namespace flotilla::client {
 
+/// Whether the member has refused a call for its types.
+inline bool has_other_types(const Error& error) {
+  return detail::cause_of(error).has(detail::Cause::other_types);
+}
+
 /// Whether a command that ends with this error has not run on this member.
 inline bool was_refused(const Error& error) {
   for (const Errc code :
@@ -19,7 +24,7 @@ inline bool was_refused(const Error& error) {
         Errc::diverged, Errc::closed, Errc::wrong_cluster}) {
     if (error == code) return true;
   }
-  return model::is_unknown_token(error);
+  return model::is_unknown_token(error) || has_other_types(error);
 }
 
 /// Whether a member ended the call only because it is being closed. It may be back soon.

@@ -8,6 +8,7 @@
 
 #include "commands/command_label.hpp"
 #include "commands/declarations.hpp"
+#include "commands/signatures.hpp"
 
 namespace flotilla {
 
@@ -103,6 +104,7 @@ Commands& Commands::add_removing(std::string name, unsigned version, CommandFn r
 Commands& Commands::insert(std::string name, unsigned version, Version added) {
   if (!rest_) rest_ = std::make_unique<Rest>();
   if (rest_->wrong.empty()) rest_->wrong = find_wrong(name, version, added.run);
+  if (added.types) complete_signature(*added.types);
   const auto at = commands_.try_emplace(std::move(name)).first;
   const bool is_new = at->second.insert_or_assign(version, std::move(added)).second;
   static constinit std::atomic<std::uint64_t> count = 0;
@@ -170,6 +172,7 @@ ReadBudget Commands::read_budget_of(std::string_view name) const {
 }
 
 Commands& Commands::add_query(std::string name, model::QueryFn run, std::optional<CommandTypes> types) {
+  if (types) complete_signature(*types);
   flotilla::add_query(
       detail::Declarations::to_change(*this), name,
       std::make_shared<const detail::QueryDeclaration>(detail::QueryDeclaration{std::move(run), std::move(types)}));

@@ -34,6 +34,20 @@ inline bool is_transaction_command(std::string_view name) {
   return name == transaction_command || name == transaction_removal_command;
 }
 
+/// A feature is registered as a command that nobody calls, whose name has this prefix. Its version 1 stands for the old branches, and
+/// version 2 for the new ones. So members record and compare features as they do versions, and keep which one is in use in the same row.
+inline constexpr std::string_view feature_prefix = "__feature ";
+inline constexpr unsigned feature_off = 1;
+inline constexpr unsigned feature_on = 2;
+inline std::string command_of_feature(std::string_view feature) {
+  return std::string(feature_prefix).append(feature);
+}
+inline bool is_feature_command(std::string_view name) {
+  return name.starts_with(feature_prefix);
+}
+/// Returns "the command 'transfer'" or "the feature 'fees'", for messages.
+std::string command_in_words(std::string_view name);
+
 /// Whether the library itself depends on this command, so that only an operator may make one of its entries fail.
 inline bool is_library_command(std::string_view name) {
   if (is_transaction_command(name)) return false;  // its rows come from clients, and the program's functions index them

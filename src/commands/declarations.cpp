@@ -209,10 +209,9 @@ std::string find_wrong(const detail::Declarations& declarations) {
         const auto table = declarations.tables.find(needs.table);
         for (const std::string& step : needs.steps) {
           if (table != declarations.tables.end() && has_step(*table->second, step)) continue;
-          return fmt::format(
-              "the command '{}' needs {}, but no registered table declares that. Pass the table to "
-              "Commands::add()",
-              command_label(command, version), index_table(needs.table, step));
+          return fmt::format("{} needs {}, but no registered table declares that. Pass the table to Commands::add()",
+                             command_in_words(is_feature_command(command) ? command : command_label(command, version)),
+                             index_table(needs.table, step));
         }
       }
     }
@@ -261,7 +260,7 @@ bool changes_schema(const Commands& commands, std::string_view name) {
 
 bool is_hidden(const Commands& commands, std::string_view name) {
   const detail::Declarations& declared = detail::Declarations::of(commands);
-  return changes_schema(commands, name) || name == "flotilla:import_sequences" ||
+  return changes_schema(commands, name) || name == "flotilla:import_sequences" || is_feature_command(name) ||
          (is_tokens_command(name) && declared.has_tokens) ||
          (is_transaction_command(name) && !declared.writable.empty()) ||
          (name == consumers_command && declared.has_consumers);

@@ -102,6 +102,7 @@ class Copier final : public EarlierReader {
 
   Result<void> take_row(std::string_view key, std::string_view value) override {
     if (key.starts_with(state::table_prefix)) return {};  // their checksums are known only at the end
+    if (key.starts_with("caveat/")) return {};  // release 1.3 kept a warning there for the retries of a request
     // The row of a member has the random number of its session.
     if (key.starts_with(state::node_prefix)) seed_ = XXH3_64bits_withSeed(value.data(), value.size(), seed_);
     return append({false, key, value, state::PairChecksum(key, value).bytes()}, false);

@@ -329,11 +329,22 @@ void DbImpl::command_for(const CallOptions& call, std::string_view name, std::sp
                      fmt::format("no command {} is registered; nothing was sent", in_quotes(name)),
                      detail::Cause::unregistered));
   if (!caller) return done(fail(caller.error()));
-  if (auto valid = is_for_end_user ? utf8_arguments_.check(name, args) : Result<void>(); !valid)
+  if (auto valid = is_for_end_user ? check_texts(name, args, call.signature.get()) : Result<void>(); !valid)
     return done(fail(valid.error()));
   CallOptions own = call;
   own.request_id = Callers::own_request_id(call.caller, call.request_id);
   member_->command(name, args, std::move(done), own, until, *caller);
+}
+
+/// The texts are found by the program's own types, so arguments in other ones are converted first.
+Result<void> DbImpl::check_texts(std::string_view name, std::span<const std::string_view> args,
+                                 const TypeSignature* signature) const {
+  const auto calls = interface().calls_of(FunctionKind::command, name, signature);
+  if (!calls) return fail(calls.error());
+  if (!*calls) return utf8_arguments_.check(name, args);
+  return Interface::arguments(**calls, args).and_then([&](const std::vector<Bytes>& own) {
+    return utf8_arguments_.check(name, std::vector<std::string_view>(own.begin(), own.end()));
+  });
 }
 
 void DbImpl::barrier(IndexCompletion done, const CallOptions& call, Index at_least) {

@@ -15,6 +15,7 @@
 #include "base/fork.hpp"
 #include "client/issuer_rights.hpp"
 #include "db/clients/stop_notice.hpp"
+#include "db/json_callers.hpp"
 #include "db/open/preload.hpp"
 #include "db/queries/queries.hpp"
 #include "db/threads/job_queue.hpp"
@@ -94,6 +95,8 @@ class DbImpl {
   StreamMux& streams() { return *streams_; }
   const Options& options() const { return member_->options(); }
   const Declarations& declarations() const { return declarations_; }
+  const Interface& interface() const { return member_->interface(); }
+  const db::JsonCallers& json_callers() const { return json_callers_; }
   const std::shared_ptr<client::IssuerRights>& issuer_rights() const { return issuer_rights_; }
   void require_utf8_from_end_users() { utf8_arguments_.require(commands_); }
   std::uint64_t schema_revision() const { return member_->schema_revision(); }
@@ -140,6 +143,8 @@ class DbImpl {
   Result<void> wait_until_applied(db::Cancellation& cancellation);
   void command_for(const CallOptions& call, std::string_view name, std::span<const std::string_view> args,
                    member::Done done, std::uint64_t until);
+  Result<void> check_texts(std::string_view name, std::span<const std::string_view> args,
+                           const TypeSignature* signature) const;
   void watch_credentials();
   void watch_tokens(Duration pause);
   void transfer_leadership();
@@ -156,6 +161,7 @@ class DbImpl {
   db::Utf8Arguments utf8_arguments_;
   const std::unique_ptr<files::FileSystem> files_;
   std::unique_ptr<member::Member> member_;
+  const db::JsonCallers json_callers_{member_->interface()};
   std::unique_ptr<db::Preload> preload_;
   std::shared_ptr<net::Port> port_;
   std::weak_ptr<net::SecretFile> secrets_;

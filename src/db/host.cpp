@@ -87,6 +87,18 @@ void Host::log(LogLevel level, std::string_view line) const {
   log_line(DbAccess::impl_of(db_)->options().log_sink, level, "{}", line);
 }
 
+Result<JsonCall> Host::command_from_json(const model::Function& command, std::string_view body,
+                                         std::string_view signature) const {
+  const DbImpl& db = *DbAccess::impl_of(db_);
+  return db.json_callers().read(FunctionKind::command, command, body, signature, db.nodes()->signatures);
+}
+
+Result<JsonCall> Host::query_from_json(const model::Function& query, std::string_view body,
+                                       std::string_view signature) const {
+  const DbImpl& db = *DbAccess::impl_of(db_);
+  return db.json_callers().read(FunctionKind::query, query, body, signature, db.nodes()->signatures);
+}
+
 std::chrono::milliseconds Host::request_memory() const {
   return DbAccess::impl_of(db_)->options().request_memory;
 }

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <memory>
-#include <unordered_map>
 #include <utility>
 
 #include <fmt/format.h>
@@ -10,6 +9,7 @@
 
 #include "encoding/function_json.hpp"
 #include "encoding/text.hpp"
+#include "encoding/type_tree.hpp"
 #include "encoding/typed_json.hpp"
 #include "encoding/value.hpp"
 #include "flotilla/call_json.hpp"
@@ -20,18 +20,10 @@ namespace {
 
 using SharedType = std::shared_ptr<const detail::TypeTree>;
 
-/// Parsing a type takes longer than a small query does, so each thread remembers the types that it has seen.
 Result<SharedType> parsed_type(const model::Function& function, const std::string& text) {
-  constexpr std::size_t known_max = 4096;
-  thread_local std::unordered_map<std::string, SharedType> known;
-  if (const auto found = known.find(text); found != known.end()) return found->second;
-  auto type = detail::TypeTree::parse(text);
-  if (!type) {
-    return fail(Errc::version_unsupported, fmt::format("this program does not understand the types of {}; update it",
-                                                       encoding::json(function.name)));
-  }
-  if (known.size() == known_max) known.clear();
-  return known.emplace(text, std::make_shared<const detail::TypeTree>(std::move(*type))).first->second;
+  if (SharedType type = encoding::shared_type(text)) return type;
+  return fail(Errc::version_unsupported, fmt::format("this program does not understand the types of {}; update it",
+                                                     encoding::json(function.name)));
 }
 
 Result<std::vector<SharedType>> parameters_of(const model::Function& function, std::size_t given) {

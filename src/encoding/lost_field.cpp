@@ -4,46 +4,11 @@
 #include <cstdint>
 #include <vector>
 
+#include "encoding/value_parts.hpp"
 #include "flotilla/encoding.hpp"
 
 namespace flotilla::encoding {
 namespace {
-
-using EncodedParts = std::vector<std::string_view>;
-
-/// Reads one value of any type. If that is a list or a map, `parts` gets its elements, with each key before its value.
-bool split_value(ValueReader& in, EncodedParts* parts) {
-  bool flag = false;
-  double number = 0;
-  std::string_view text;
-  if (in.nothing() || in.boolean(flag) || in.number(number) || in.text(text)) return true;
-  std::size_t size = 0;
-  const bool is_list = in.list(size);
-  if (!is_list && !in.map(size)) return false;
-  for (std::size_t left = is_list ? size : 2 * size; left > 0; --left) {
-    const std::string_view rest = in.rest();
-    if (!split_value(in, nullptr)) return false;
-    if (parts != nullptr) parts->push_back(rest.substr(0, rest.size() - in.rest().size()));
-  }
-  in.leave();
-  return true;
-}
-
-EncodedParts encoded_parts(std::string_view value) {
-  ValueReader in(value);
-  EncodedParts parts;
-  split_value(in, &parts);
-  return parts;
-}
-
-/// Returns no bytes for an empty optional that the value leaves out.
-std::string_view encoded_field(const detail::TypeTree& type, std::size_t position, const EncodedParts& parts) {
-  if (type.kind != "named") return position < parts.size() ? parts[position] : std::string_view();
-  for (std::size_t at = 0; at + 1 < parts.size(); at += 2) {
-    if (parts[at] == encode_value(type.parts[position].field)) return parts[at + 1];
-  }
-  return {};
-}
 
 /// A type, with the structures around it.
 struct NestedType {

@@ -17,38 +17,10 @@ namespace {
 
 using detail::TypeTree;
 
-/// Whether a name such as `count`, `ROLE_MAX` or `kNumRoles` says that its enumerator only counts the others.
-bool is_counter(std::string_view name) {
-  std::string words = "_";
-  bool follows_lower = false;
-  for (const char letter : name) {
-    const bool is_upper = letter >= 'A' && letter <= 'Z';
-    if (std::exchange(follows_lower, !is_upper) && is_upper) words += '_';
-    words += is_upper ? static_cast<char>(letter - 'A' + 'a') : letter;
-  }
-  words += '_';
-  constexpr std::array usual{"_count_", "_max_", "_last_", "_end_", "_size_", "_num_", "_total_", "_sentinel_"};
-  return std::ranges::any_of(usual, [&](const char* word) { return words.find(word) != std::string::npos; });
-}
-
-/// Types of one family have the same bytes for the values that both can hold.
-std::string_view family_of(const TypeTree& type) {
-  if (type.is_integer()) return "i";
-  if (type.kind == "set" || type.kind == "array") return "list";
-  return type.kind == "tuple" ? "struct" : std::string_view(type.kind);
-}
-
 bool is_same_type(const TypeTree& one, const TypeTree& other) {
   return std::tie(one.field, one.kind, one.number, one.names, one.scale) ==
              std::tie(other.field, other.kind, other.number, other.names, other.scale) &&
          std::ranges::equal(one.parts, other.parts, is_same_type);
-}
-
-/// Describes what the numbers of a type count. The result is empty for a plain number, which may stand for anything.
-std::string unit_of(const TypeTree& type) {
-  if (type.scale) return fmt::format("a decimal with {} places", *type.scale);
-  if (!type.is_wrapped_number()) return type.is_integer() && !type.names.empty() ? "an enumeration" : "";
-  return type.kind == "date" ? "a date" : fmt::format("a {} in units of {} s", type.kind, type.number);
 }
 
 /// Walks both type trees together, and records their differences in a MeaningChange.
@@ -191,6 +163,42 @@ struct NumberWalk {
 };
 
 }  // namespace
+
+bool is_counter(std::string_view name) {
+  std::string words = "_";
+  bool follows_lower = false;
+  for (const char letter : name) {
+    const bool is_upper = letter >= 'A' && letter <= 'Z';
+    if (std::exchange(follows_lower, !is_upper) && is_upper) words += '_';
+    words += is_upper ? static_cast<char>(letter - 'A' + 'a') : letter;
+  }
+  words += '_';
+  constexpr std::array usual{"_count_", "_max_", "_last_", "_end_", "_size_", "_num_", "_total_", "_sentinel_"};
+  return std::ranges::any_of(usual, [&](const char* word) { return words.find(word) != std::string::npos; });
+}
+
+std::string_view family_of(const TypeTree& type) {
+  if (type.is_integer()) return "i";
+  if (type.kind == "set" || type.kind == "array") return "list";
+  return type.kind == "tuple" ? "struct" : std::string_view(type.kind);
+}
+
+std::string unit_of(const TypeTree& type) {
+  if (type.scale) return fmt::format("a decimal with {} places", *type.scale);
+  if (!type.is_wrapped_number()) return type.is_integer() && !type.names.empty() ? "an enumeration" : "";
+  return type.kind == "date" ? "a date" : fmt::format("a {} in units of {} s", type.kind, type.number);
+}
+
+bool leads_to(const detail::NameEdits& edits, const std::string& from, const std::string& to) {
+  std::vector<std::string> reached{from};
+  for (std::size_t at = 0; at < reached.size(); ++at) {
+    for (const auto& [names, keeps_values] : edits) {
+      if (keeps_values && names.first == reached[at] && std::ranges::count(reached, names.second) == 0)
+        reached.push_back(names.second);
+    }
+  }
+  return std::ranges::count(reached, to) > 0;
+}
 
 MeaningChange compare_meanings(const TypeTree& before, const TypeTree& now, std::string_view whole) {
   MeaningChange change;

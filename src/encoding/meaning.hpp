@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "flotilla/detail/declaration.hpp"
 #include "flotilla/detail/type_tree.hpp"
 
 namespace flotilla::encoding {
@@ -41,6 +42,15 @@ struct MeaningChange {
   /// Integers of the earlier type, each with the narrower one that takes its place.
   std::map<const detail::TypeTree*, const detail::TypeTree*> narrowed;
 };
+
+/// Whether a name such as `count`, `ROLE_MAX` or `kNumRoles` says that its enumerator only counts the others.
+bool is_counter(std::string_view name);
+/// Types of one family have the same bytes for the values that both can hold.
+std::string_view family_of(const detail::TypeTree& type);
+/// Describes what the numbers of a type count. The result is empty for a plain number, which may stand for anything.
+std::string unit_of(const detail::TypeTree& type);
+/// Whether one rename, or a chain of them, leads from one name to the other.
+bool leads_to(const detail::NameEdits& edits, const std::string& from, const std::string& to);
 
 /// `whole` names the values, as in "the rows of users".
 MeaningChange compare_meanings(const detail::TypeTree& before, const detail::TypeTree& now, std::string_view whole);

@@ -3,12 +3,14 @@
 
 #include <algorithm>
 #include <optional>
+#include <stdexcept>
 #include <vector>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include "encoding/type_writer.hpp"
+#include "flotilla/detail/hex.hpp"
 
 namespace flotilla::detail {
 namespace {
@@ -27,6 +29,12 @@ std::optional<long long> position_among(const Outer* outer, const TypeInfo& type
     if (outer->type == &type) return position;
   }
   return std::nullopt;
+}
+
+void write_initial(TypeWriter& out, const TypeInfo& type) try {
+  if (type.initial != nullptr) out.note("initial=" + hex_of(type.initial()));
+} catch (const std::logic_error&) {
+  // A converted type may refuse to encode its default. A call that would need one is then refused.
 }
 
 void write_type(TypeWriter& out, const TypeInfo& type, const Outer* outer) {
@@ -65,6 +73,7 @@ void write_type(TypeWriter& out, const TypeInfo& type, const Outer* outer) {
     case Kind::structure:
     case Kind::named:
       out.word(type.kind == Kind::tuple ? "tuple" : type.kind == Kind::named ? "named" : "struct");
+      if (out.has_defaults()) write_initial(out, type);
       outer = &around;
   }
   if (type.repeats_keys) out.note("multi");
@@ -145,6 +154,12 @@ std::string type_text(const TypeInfo& type) {
 
 std::string meaning_text(const TypeInfo& type) {
   TypeWriter out(true);
+  write_type(out, type, nullptr);
+  return out.take();
+}
+
+std::string signature_text(const TypeInfo& type) {
+  TypeWriter out(true, true);
   write_type(out, type, nullptr);
   return out.take();
 }

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <unordered_map>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "encoding/type_writer.hpp"
+#include "flotilla/detail/hex.hpp"
 #include "flotilla/detail/type_info.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/keys.hpp"
@@ -96,6 +98,7 @@ void take_note(std::string_view& word, TypeTree& type) {
     type.is_uuid = type.is_uuid || item == "uuid";
     type.is_blob = type.is_blob || item == "blob";
     type.is_nullable = type.is_nullable || item == "nullable";
+    if (item.starts_with("initial=")) type.initial = bytes_of_hex(item.substr(sign + 1));
     if (unsigned scale = 0;
         item.starts_with("scale=") && integer_of(item.substr(sign + 1), scale) && scale <= decimal_scale_max)
       type.scale = scale;
@@ -199,3 +202,19 @@ std::optional<Bytes> TypeTree::value_of_key(std::string_view key) const {
 }
 
 }  // namespace flotilla::detail
+
+std::shared_ptr<const flotilla::detail::TypeTree> flotilla::encoding::shared_type(const std::string& text) {
+  // Clients can choose some of the texts, so their bytes are limited.
+  constexpr std::size_t bytes_max = std::size_t{512} << 10;
+  thread_local std::unordered_map<std::string, std::shared_ptr<const detail::TypeTree>> known;
+  thread_local std::size_t bytes = 0;
+  if (const auto found = known.find(text); found != known.end()) return found->second;
+  auto type = detail::TypeTree::parse(text);
+  if (!type) return nullptr;
+  if (bytes > bytes_max) {
+    known.clear();
+    bytes = 0;
+  }
+  bytes += text.size();
+  return known.emplace(text, std::make_shared<const detail::TypeTree>(std::move(*type))).first->second;
+}

@@ -11,8 +11,10 @@ namespace flotilla::detail {
 class TypeWriter {
  public:
   /// Without `has_notes`, the functions that add a note do nothing.
-  explicit TypeWriter(bool has_notes = false) : has_notes_(has_notes) {}
+  explicit TypeWriter(bool has_notes = false, bool has_defaults = false)
+      : has_notes_(has_notes), has_defaults_(has_defaults) {}
 
+  bool has_defaults() const { return has_defaults_; }
   /// Writes the name of a field. Its type must follow.
   void field(std::string_view name);
   void word(std::string_view text);
@@ -33,6 +35,7 @@ class TypeWriter {
   std::string text_;
   std::string next_note_;
   bool has_notes_;
+  bool has_defaults_;
 };
 
 }  // namespace flotilla::detail

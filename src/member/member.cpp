@@ -45,6 +45,7 @@ Member::Member(Options options, datadir::DataDir data_dir)
       data_dir_(std::move(data_dir)),
       committed_at_start_(awaited_at_start(data_dir_)),
       command_names_(data_dir_.program().command_names()),
+      interface_(data_dir_.store().commands()),
       calls_(data_dir_.identity().sessions.front(), options_) {}
 
 Member::~Member() {
@@ -122,6 +123,29 @@ void Member::command(std::string_view name, std::span<const std::string_view> ar
                      std::uint64_t until, const state::CallerName& caller) {
   done.log_sink = &options_.log_sink;
   done.failures = &calls_.failures();
+  auto calls = interface_.calls_of(FunctionKind::command, name, call.signature.get());
+  if (!calls) return done(fail(std::move(calls.error())));
+  if (*calls) return convert_and_send(std::move(*calls), name, args, std::move(done), call, until, caller);
+  send(name, args, std::move(done), call, until, caller);
+}
+
+/// The arguments are logged as they are, because a repeated request must have the same bytes on any member.
+void Member::convert_and_send(Interface::Calls calls, std::string_view name, std::span<const std::string_view> args,
+                              Done done, const CallOptions& call, std::uint64_t until, state::CallerName caller) {
+  if (!calls->keeps_arguments()) {
+    if (const auto own = Interface::arguments(*calls, args); !own) return done(fail(own.error()));
+    caller.signature = calls->caller_without_result();
+  }
+  if (calls->keeps_result()) return send(name, args, std::move(done), call, until, caller);
+  Done converting(Completion([calls, done = std::move(done)](Result<Bytes> result) mutable {
+    done(result ? Interface::result(FunctionKind::command, *calls, *result) : std::move(result));
+  }));
+  converting.log_sink = &options_.log_sink;
+  send(name, args, std::move(converting), call, until, caller);
+}
+
+void Member::send(std::string_view name, std::span<const std::string_view> args, Done done, const CallOptions& call,
+                  std::uint64_t until, const state::CallerName& caller) {
   constexpr std::chrono::milliseconds longest = std::chrono::hours(24 * 365 * 10);
   const std::chrono::microseconds remembered = std::clamp<std::chrono::milliseconds>(
       call.request_memory.value_or(options_.request_memory), std::chrono::seconds(1), longest);

@@ -21,6 +21,7 @@
 #include <string_view>
 #include <vector>
 
+#include "commands/interface.hpp"
 #include "datadir/data_dir.hpp"
 #include "datadir/start.hpp"
 #include "flotilla/db.hpp"
@@ -69,6 +70,7 @@ class Member {
   void command(std::string_view name, std::span<const std::string_view> args, Done done, const CallOptions& call,
                std::uint64_t until = 0, const state::CallerName& caller = {});
   bool has_command(std::string_view name) const;
+  const Interface& interface() const noexcept { return interface_; }
   /// Waits until this member has applied `at_least`. If that is 0, it waits until everything that was committed before the call is
   /// applied.
   void barrier(IndexCompletion done, const CallOptions& call, Index at_least = {});
@@ -122,6 +124,10 @@ class Member {
   std::uint64_t schema_revision() const;
 
  private:
+  void convert_and_send(Interface::Calls calls, std::string_view name, std::span<const std::string_view> args,
+                        Done done, const CallOptions& call, std::uint64_t until, state::CallerName caller);
+  void send(std::string_view name, std::span<const std::string_view> args, Done done, const CallOptions& call,
+            std::uint64_t until, const state::CallerName& caller);
   Member(Options options, datadir::DataDir data_dir);
 
   Result<state::StepCall> complete_step(std::string_view name, std::span<const std::string_view> args);
@@ -136,6 +142,7 @@ class Member {
   datadir::DataDir data_dir_;
   const Index committed_at_start_;
   const std::vector<std::string> command_names_;  ///< sorted
+  const Interface interface_;
   std::mutex closing_mutex_;  // keeps close() from releasing the store while complete_step() reads it
   bool is_closed_ = false;    // guarded by closing_mutex_
   Calls calls_;

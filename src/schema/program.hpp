@@ -45,6 +45,7 @@ class Program {
   /// The versions of these commands for which this program has newer ones. `first_index` is the oldest entry of
   /// the log.
   std::vector<OldVersion> old_versions(Index first_index) const;
+  std::vector<FeatureStatus> features(Index first_index, const std::vector<MemberInfo>& members) const;
   const detail::Declarations& declarations() const { return detail::Declarations::of(commands_); }
 
   // ---- migrations

@@ -364,7 +364,12 @@ Result<Bytes> Cluster::command(std::size_t member, std::string_view name,
 }
 
 Result<Bytes> Cluster::command(std::size_t member, std::string_view name, std::span<const std::string_view> args) {
-  return SimulatedHost(*this, member, parts_->at(member), {}).command(name, args, {});
+  return command_and_wait(member, name, args, {});
+}
+
+Result<Bytes> Cluster::command_and_wait(std::size_t member, std::string_view name,
+                                        std::span<const std::string_view> args, const CallOptions& call) {
+  return SimulatedHost(*this, member, parts_->at(member), {}).command(name, args, call);
 }
 
 Result<model::Answer<Bytes>> Cluster::query(std::size_t member, std::string_view name, const std::vector<Bytes>& args,
@@ -375,8 +380,8 @@ Result<model::Answer<Bytes>> Cluster::query(std::size_t member, std::string_view
                                   ? host.read_after(is_linearizable ? Index() : options.at_least, options.timeout)
                                   : host.read_local();
   if (!txn) return fail(txn.error());
-  return run_declared_query(*txn, parts_->running_programs[member], name, args, options.caller,
-                            host.options().log_sink);
+  return run_declared_query(*txn, parts_->running_programs[member], name, args, options.caller, host.options().log_sink,
+                            options.signature.get());
 }
 
 std::shared_ptr<detail::TransactionHost> Cluster::host(std::size_t member) {

@@ -219,6 +219,24 @@ class Callers(SchemaCase):
         self.assertRegex(explained[0], r'(?s)\ncaller +alice\n.*it ran')
         self.assertNotIn('caller', explained[1])
 
+    def test_a_recorded_interface_names_the_calls_that_a_build_would_break(self):
+        first = self.files / 'first release.json'
+        first.write_text('\ufeff' + application().run('interface'), newline='\r\n')
+        self.assertIn('its clients keep working', application('layout').run('interface', first))
+        broken = application('renamed').attempt('interface', first, self.files / 'missing.json')
+        self.assertEqual(broken.returncode, 1)
+        self.assertRegex(broken.stdout, r"would refuse its clients\n(.*\n)*  .*the command 'relocate'")
+        self.assertIn('missing.json', broken.stderr)
+
+    def test_the_status_says_what_a_feature_waits_for(self):
+        member = self.serve(application(), 'features')
+        self.ask(member, 'migrate')
+        self.restart(member, application('layout'))
+        self.assertIn('The feature ranks is off, and waits for the migration of users.', self.ask(member, 'status'))
+        self.ask(member, 'migrate')
+        wait_until('it is on', lambda: 'The feature ranks is on.' in self.ask(member, 'status'))
+        self.assertTrue(member.status()['features'][0]['needs_old_branches'])
+
     def test_pages_of_the_named_origins_may_call(self):
         member = self.serve(self.program, 'shop', '--http-origins', 'https://a.example,http://localhost:3000')
         bearer = 'Authorization:Bearer ' + self.ask(member, 'token', 'create', 'page', '--read', 't').strip()

@@ -3,7 +3,7 @@
 //   indexes  adds three indexes to `users`
 //   changed  the same, but the function of by_city gives other keys for the user 42, as it must not
 //   dropped  drops by_email
-//   layout   has no indexes, and adds a field to the users
+//   layout   has no indexes, and adds a field to the users, with a feature that waits for it
 //   payments has a table with dates and a rule, and one that takes no import
 //   numbered is `indexes` with a layout that turns "city3" into 3, and without the commands for users
 //   moved    likewise renames `users` to `people`, turns the key 7 into "user7", and refuses negative keys
@@ -284,6 +284,8 @@ int main(int count, char** arguments) {
     add_users<users_without_email>(commands);
   } else if (is_version("layout")) {
     add_users<ranked_users>(commands);
+    commands.add(model::Feature("ranks"),
+                 model::needs(ranked_users, model::layout(ranked_users.formats().names().back())));
   } else if (is_version("numbered")) {
     add_table(commands, numbered_users);
   } else if (is_version("renamed")) {

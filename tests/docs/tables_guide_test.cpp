@@ -1,4 +1,4 @@
-// docs/tables.md, docs/schema-changes.md and others quote this file. pages.py checks that their copies are exact.
+// docs/tables.md, docs/changing.md and others quote this file. pages.py checks that their copies are exact.
 #include <map>
 #include <mutex>
 

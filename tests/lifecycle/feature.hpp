@@ -41,6 +41,8 @@ struct Edit {
   bool destroys = false;          ///< its step discards data, so it must wait for those that can fail
   /// It may refuse writes until its step. The former program cannot tell which, so it replays none of them.
   bool widens = false;
+  /// It adds a feature without needs. The former program runs no entry from the time in which all members had it.
+  bool has_feature = false;
 };
 
 /// How far an edit has come. The numbers are positions in Feature::versions.

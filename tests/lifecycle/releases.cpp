@@ -78,9 +78,9 @@ Result<void> install(World& world, std::size_t member, const Program& program, b
     const std::size_t present = part->rollout.installed[member];
     must_be_current |= edit->changes_writes;
     may_replay_differently |= !has_reported && part->versions[present].verdict == Verdict::wrong;
-    may_replay_differently |=
-        edit->changes_writes || edit->suspends_indexes || edit->verdict == Verdict::wrong ||
-        (is_rollback && (part->rollout.may_have_steps || part->rollout.has_early_write || edit->widens));
+    may_replay_differently |= edit->changes_writes || edit->suspends_indexes || edit->verdict == Verdict::wrong ||
+                              (is_rollback && (part->rollout.may_have_steps || part->rollout.has_early_write ||
+                                               edit->widens || edit->has_feature));
     text += fmt::format("{} {} \"{}\" in {}", text.empty() ? "" : ",", is_rollback ? "without" : "with", edit->name,
                         part->name);
   }

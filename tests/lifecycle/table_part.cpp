@@ -175,12 +175,13 @@ Result<Bytes> TablePart::put(World& world, std::size_t member, const Model& rows
     world.count(rollout.is_mixed() ? "writes while programs differ" : "writes");
   } else if (true_duplicate(result.error(), rows)) {
     world.count("duplicates refused");
-  } else if (!rollout.is_pending() || !(awaits_new_types(result.error()) || excuses_write(result.error(), rows))) {
+  } else if (!rollout.is_pending() || !(awaits_new_types(result.error()) || awaits_width(*this, result.error()) ||
+                                        excuses_write(result.error(), rows))) {
     throw Violation("a write is refused without a true cause", result.error().message());
   } else {
     world.count("writes refused during a release");
     rollout.has_early_write |= !rollout.is_mixed();
-    if (result.error() == Errc::already_applied || rollout.target != rollout.edit || world.draw(3) != 0) return result;
+    if (rollout.target != rollout.edit || world.draw(3) != 0) return result;
     world.count("remedy: finish the release");
     finish_release(world);
     return put(world, world.any_running(), rows);

@@ -18,6 +18,12 @@ bool awaits_constraint(const Error& error) {
   return is_not_ready(error) && says(error.message(), {"is not enforced yet"});
 }
 
+bool awaits_width(const Feature& part, const Error& error) {
+  const auto widens = [&](std::size_t version) { return part.versions[version].widens; };
+  return is_not_ready(error) && says(error.message(), {"could cut off a number"}) && part.rollout.is_mixed() &&
+         std::ranges::any_of(part.rollout.installed, widens);
+}
+
 bool is_changed_replay(std::string_view line) {
   return says(line, {" of the log", "until it has a copy"});
 }

@@ -42,6 +42,8 @@ using Program = std::vector<std::size_t>;
 bool says(std::string_view text, const std::vector<std::string>& words);
 bool is_not_ready(const Error& error);
 bool awaits_constraint(const Error& error);
+/// Whether a write to this part is refused because only some members have an edit that widens a number, and that is true.
+bool awaits_width(const Feature& part, const Error& error);
 /// Whether a member says that its program cannot repeat what an earlier entry did, so that it waits for a snapshot.
 bool is_changed_replay(std::string_view line);
 

@@ -244,9 +244,10 @@ Commands bank() {
 TEST_CASE("one layout changes a nested structure and widens a number, and no call succeeds with a number cut off") {
   constexpr std::int64_t large = std::int64_t{1} << 32;
   Life db(bank<old_accounts>(), 3);
-  REQUIRE_OK(db.open(bank<accounts>()));
   REQUIRE_OK(db.call(0, deposit, 5));
-  CHECK_SAYS(db.call(0, deposit, large), "took effect, but the number 4294967301 in the row 1 of accounts");
+  REQUIRE_OK(db.open(bank<accounts>()));
+  for (const std::size_t member : {0, 1})
+    CHECK_SAYS(db.call(member, deposit, large), "only some voters have the layout wider of accounts");
   db.upgrade(bank<accounts>());
   db.close(2);
   CHECK(model::error_as<model::NotReady>(db.call(0, deposit, large).error()));
@@ -257,37 +258,30 @@ TEST_CASE("one layout changes a nested structure and widens a number, and no cal
   REQUIRE_OK(db.settle());
   const auto account = accounts(db.txn()).at(1);
   CHECK(account.total.cents == large + 5);
-  CHECK(account.history.at(0).size() == 3);
+  CHECK(account.history.at(0).size() == 2);
   const Entry first = std::get<1>(account.history.at(0).at(0).value())[0];
   CHECK(std::pair(first.rounds, first.cents) == std::pair(12, 5L));
 }
 
-TEST_CASE("a retry hears of a number that was cut off, from each member that had the new program") {
-  Life db(bank<old_accounts>(), 3);
-  REQUIRE_OK(db.open(bank<accounts>(), 0));
-  REQUIRE_OK(db.open(bank<accounts>(), 1));
-  const auto deposit_on = [&](std::size_t member) {
-    const auto call = deposit((std::int64_t{1} << 32) + 5);
-    std::optional<Result<Bytes>> answer;
-    db.command(member, call.name, call.views(), [&](Result<Bytes> result) { answer = std::move(result); },
-               {.request_id = "deposit 1"});
-    REQUIRE(db.run_until([&] { return answer.has_value(); }));
-    return answer.value_or(Bytes());
+TEST_CASE("a number that wraps around to its old value is no success either") {
+  static constexpr auto narrow = model::table<int, std::int32_t>("counters");
+  static constexpr auto wide =
+      model::table<int, std::int64_t>("counters", model::layout<std::int32_t, std::int64_t>("wider"));
+  const auto counting = [](const auto& table) {
+    return Commands().add(table).add(deposit, [&table](WriteTxn& txn, std::int64_t cents) {
+      if (!table(txn).contains(1)) table(txn).put(1, 0);
+      table(txn).update(1, [cents]<class Number>(Number& sum) { sum = static_cast<Number>(sum + cents); });
+    });
   };
-  constexpr std::string_view caveat = "took effect, but the number 4294967301 in the row 1 of accounts";
-  CHECK_SAYS(deposit_on(0), caveat);
-  CHECK_SAYS(deposit_on(0), caveat);
-  CHECK_SAYS(deposit_on(1), caveat);
-  REQUIRE_OK(deposit_on(2));  // the old program means to wrap around
-  db.kill(0);
-  REQUIRE_OK(db.start(0));
-  CHECK_SAYS(deposit_on(0), caveat);
-  REQUIRE_OK(db.settle());
-  db.upgrade(bank<accounts>());
+  Life db(counting(narrow), 3);
+  REQUIRE_OK(db.call(0, deposit, 5));
+  REQUIRE_OK(db.open(counting(wide)));
+  const auto call = deposit(std::int64_t{1} << 32);
+  CHECK(model::error_as<model::NotReady>(db.call(1, call, {.request_id = "once"}).error()));
+  db.upgrade(counting(wide));
   REQUIRE_OK(db.migrate(0));
-  CHECK_SAYS(deposit_on(1), caveat);
-  REQUIRE_OK(db.settle());
-  CHECK(accounts(db.txn()).at(1).total.cents == 5);
+  REQUIRE_OK(db.call(1, call, {.request_id = "once"}));
+  CHECK(wide(db.txn(1)).at(1) == (std::int64_t{1} << 32) + 5);
 }
 
 struct Post {

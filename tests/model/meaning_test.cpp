@@ -257,7 +257,12 @@ TEST_CASE("a program that would misread or strand a waiting timer is refused") {
   Life db(paying<ToFrom>());
   REQUIRE_OK(db.call(0, plan));
   CHECK_SAYS(db.open(paying<FromTo>()), "the field 1.to in the arguments of the command 'pay' has moved");
-  CHECK_SAYS(db.open(paying<WithFee>()), "but a timer waits with the old ones");
+  struct FromText {
+    int to;
+    std::string from;
+  };
+  CHECK_SAYS(db.open(paying<FromText>()), "but a timer waits with the old ones");
+  REQUIRE_OK(db.open(paying<WithFee>()));  // the timer would get the default
   struct ToPayer {
     int to, payer;
   };
@@ -371,7 +376,7 @@ TEST_CASE("a member warns of a voter that was built for another platform") {
   state::Applied applied;
   applied.configuration.members = {{.id = NodeId{1}, .voter = true}};
   std::string log;
-  state::VoterShapes(own, [&](LogLevel, std::string_view line) { log += line; }).update(program, sessions, applied);
+  state::VoterShapes(program, own, [&](LogLevel, std::string_view line) { log += line; }).update(sessions, applied);
   CHECK(log.find("has written this data with another library") != std::string::npos);
 }
 

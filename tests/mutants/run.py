@@ -110,6 +110,8 @@ def checks(seeds):
         Check("schema_edits", "tests/model/test_schema_edits"),
         Check("schema_derived", "tests/model/test_schema_derived"),
         Check("field_edits", "tests/model/test_field_edits"),
+        Check("callers", "tests/model/test_callers"),
+        Check("old_clients", "tests/model/test_old_clients", times=2),
         Check("table_file", "tests/model/test_table_file"),
         Check("verifying", "tests/db/test_verifying", times=2),
         Check("model_calls", "tests/model/test_model_calls", times=2),

@@ -119,6 +119,15 @@ class DbTest(Case):
         self.commands.add(name="which", version=2)(lambda txn: "new")
         self.assertEqual(self.open().command("which"), b"new")
 
+    def test_a_command_asks_for_a_feature(self):
+        self.commands.feature("fees")
+        self.commands.feature("taxes", finished=True)
+        self.commands.add(lambda txn, feature: str(txn.has(feature.decode())), name="has")
+        db = self.open()
+        self.assertEqual([db.command("has", name) for name in ("fees", "taxes")], [b"True", b"True"])
+        with self.assertRaisesRegex(flotilla.Error, "'tips' is not registered"):
+            db.command("has", "tips")
+
     def test_futures_give_results_and_errors_also_to_asyncio(self):
         self.commands.add(count)
         db = self.open()

@@ -40,6 +40,11 @@ await assert.rejects(client.query('same', [{ delay: 90_000 }]), /would not say i
 const outdated = new Client(member, { api: { ...api, commands: { bill: 'text' }, queries: { same: { fields: { gone: 'text' } } } } });
 await assert.rejects(outdated.call('bill', {}), { code: 'already_applied' });
 await assert.rejects(outdated.query('same', {}), /Run flotilla-types again/);
+
+// This client was generated when the command returned a text. Its call is refused before it has an effect.
+const signatures = { ...api.signatures, commands: { bill: api.signatures.commands.bill.replace(/i64\)$/, 'text)') } };
+await assert.rejects(new Client(member, { api: { ...api, signatures } }).call('bill', {}), /the result of the command 'bill' has changed/);
+assert.equal(await client.call('bill', bill), 3n);
 client.close();
 
 export async function mistakes() {

@@ -40,6 +40,8 @@ enum class Cause : std::uint8_t {
   skipped_entry,       ///< the command did not run, because it has crashed or hung the members
   quotes_data,         ///< the message may have keys, values or the text of an exception, which no end user may see
   withheld,            ///< the error is meant for an end user, and the member's log has its details
+  other_types,   ///< the caller has declared types that the member's program cannot convert, so the call was not logged
+  newer_caller,  ///< together with other_types: the caller has something that the program of another member may have
 };
 
 inline CauseSet operator|(CauseSet some, CauseSet others) {

@@ -216,6 +216,9 @@ struct TableDeclaration {
   AddKeys add_keys_;
 };
 
+/// Converts a stored row up or down to the format with this tag. Throws if the program cannot.
+Bytes converted_row(const TableDeclaration& table, std::string_view row, std::uint32_t tag);
+
 struct SequenceDeclaration {
   std::string_view name;
   bool is_dropped = false;

@@ -11,11 +11,20 @@
 
 #include "flotilla/backup.hpp"
 #include "flotilla/db.hpp"
+#include "flotilla/model/functions.hpp"
 
 namespace flotilla::detail {
 
 /// Returns true once the caller of a job has gone. Thread: any. It must not block. An empty function means that the caller stays.
 using Abandoned = std::function<bool()>;
+
+/// The arguments of a call that has arrived as JSON.
+struct JsonCall {
+  std::vector<Bytes> args;
+  SharedSignature signature = {};  ///< for the options of the call
+  /// Describes the result. It is nullptr if that has the program's own type.
+  std::shared_ptr<const model::Function> shown = {};
+};
 
 /// A view of a DB that costs nothing to make. Thread: any.
 class Host {
@@ -25,6 +34,13 @@ class Host {
   /// Like DB::read(), but the transaction throws no ReadError. It finds nothing instead, so the caller must ask ReadTxn::error()
   /// before it acts on what it has read.
   ReadResult read(Consistency consistency = Consistency::local, const CallOptions& call = {}) const;
+
+  /// These two work like model::arguments_from_json(), but also serve a client of an earlier program. `signature` is the one from which the
+  /// client was generated, or is empty.
+  Result<JsonCall> command_from_json(const model::Function& command, std::string_view body,
+                                     std::string_view signature) const;
+  Result<JsonCall> query_from_json(const model::Function& query, std::string_view body,
+                                   std::string_view signature) const;
 
   // ---- Queries
 

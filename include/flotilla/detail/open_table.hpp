@@ -98,6 +98,11 @@ class OpenTable {
   void clear() const;
   /// Returns a number that changes with each write of the command.
   std::uint64_t writes() const;
+  /// Call this for each row that a command puts, even if its bytes stay the same. It throws model::NotReady while only some voters have
+  /// a wider number in these rows, because the others may have cut it off.
+  void require_agreed_widths() const {
+    if (disputed_width_ != nullptr) refuse_disputed_width();
+  }
   /// Call this before storing a `row` with values that the stored layout would discard. It throws, unless some voters store just that.
   /// `kept` is that row as it would be read back.
   void report_loss(std::string_view key, std::string_view row, std::string_view kept) const;
@@ -109,11 +114,13 @@ class OpenTable {
   friend class state::RuleEnforcer;
   const state::KnownTable& known() const;
   bool is_found_wrong(bool is_rule, std::string_view name) const;
+  [[noreturn]] void refuse_disputed_width() const;
   void lacks_entry(std::size_t index, std::string_view key) const;
 
   Table rows_;
   std::string_view name_;
-  const state::KnownTable* known_ = nullptr;  ///< lives as long as the transaction
+  const state::KnownTable* known_ = nullptr;     ///< lives as long as the transaction
+  const std::string* disputed_width_ = nullptr;  ///< the layout that only some voters have
   std::uint32_t tag_ = 0;
   bool has_indexes_ = false;
   bool is_origin_ = false;

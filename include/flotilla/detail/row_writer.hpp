@@ -36,9 +36,6 @@ class RowWriter {
   OpenTable open_;
 };
 
-/// Converts a stored row up or down to the format with this tag. Throws if the program cannot.
-Bytes converted_row(const TableDeclaration& table, std::string_view row, std::uint32_t tag);
-
 /// Lets transactions write a table, and registers the commands that commit them. A table with model::was() needs a call for
 /// each of its names.
 void add_writable(Commands& commands, std::string_view table);

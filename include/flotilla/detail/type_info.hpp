@@ -75,6 +75,7 @@ struct TypeInfo {
       nullptr;              ///< one for all enumerators, or one for each alternative, which may be nullptr
   Note own_text = nullptr;  ///< of a converted type that JSON shows as a text
   Note route_note = nullptr;
+  Note initial = nullptr;  ///< of a structure: encodes one whose fields have their defaults
 };
 
 template <class T>
@@ -146,6 +147,17 @@ struct StoredNames<T, std::index_sequence<I...>, true> {
 };
 
 template <class T>
+Bytes encode_initial() {
+  return encode_value(T());
+}
+/// Some structures serve only as keys.
+template <class T>
+constexpr TypeInfo::Note initial_of() {
+  if constexpr (is_value<T>() && std::is_default_constructible_v<T>) return &encode_initial<T>;
+  return nullptr;
+}
+
+template <class T>
 constexpr TypeInfo describe_type() {
   using Kind = TypeInfo::Kind;
   if constexpr (std::is_void_v<T>) {
@@ -196,7 +208,8 @@ constexpr TypeInfo describe_type() {
   } else {
     return {.kind = HasFieldNames<T> ? Kind::named : Kind::structure,
             .parts = PartsOf<FieldTypes<T>>::list,
-            .names = StoredNames<T>::all};
+            .names = StoredNames<T>::all,
+            .initial = initial_of<T>()};
   }
 }
 
@@ -212,6 +225,8 @@ const TypeInfo& type_info() {
 
 std::string type_text(const TypeInfo& type);
 std::string meaning_text(const TypeInfo& type);
+/// Returns the meaning with the defaults of all structures.
+std::string signature_text(const TypeInfo& type);
 /// Returns the shapes of these types, one after the other.
 std::string shape_of(TypeList types);
 std::string json_schema(const TypeInfo& type, unsigned depth = 0);

@@ -25,6 +25,7 @@ struct TypeTree {
   std::optional<unsigned> scale = {};              ///< the integer is a model::Decimal with this many places
   bool is_blob = false;                            ///< the text is a model::Blob
   bool is_nullable = false;                        ///< the tuple is a model::Nullable
+  std::optional<Bytes> initial = {};               ///< a value of the structure whose fields have their defaults
 
   /// Returns nullopt if the text is malformed.
   static std::optional<TypeTree> parse(std::string_view text);

@@ -106,7 +106,10 @@ namespace flotilla::model {
 template <class Database, class Declared, class Handler>
 [[nodiscard]] auto subscribe(Database& database, PrefixOf<Declared> rows, Handler handler,
                              const std::optional<FeedPosition>& from = {}) {
-  Subscribe what{.table = std::string(rows.table.name()), .prefix = rows.prefix, .from = from};
+  Subscribe what{.table = std::string(rows.table.name()),
+                 .prefix = rows.prefix,
+                 .from = from,
+                 .signature = rows.table.signature()};
   using Changes = detail::ChangesHandler<Declared, Handler>;
   if constexpr (Declared::has_origin && requires { database.read(); }) {
     what = {.from = from};  // the origin is needed too, and a subscription covers either one table or all

@@ -20,6 +20,7 @@ struct Function {
   std::vector<std::string> parameter_meanings = {};
   std::string result_meaning = {};
   std::vector<std::string> parameter_names = {};  ///< empty unless each parameter has one
+  std::string signature = {};                     ///< see TypeSignature
 
   /// For the library.
   static Function of(const std::string& name, const CommandTypes& types) {
@@ -30,7 +31,8 @@ struct Function {
             types.shape,
             types.parameter_meanings,
             types.result_meaning,
-            types.parameter_names};
+            types.parameter_names,
+            types.signature};
   }
   static Function of(const CommandInfo& command) {
     if (command.answers_yes_or_no) return {.name = command.name, .result = "bool"};

@@ -9,12 +9,14 @@
 
 namespace flotilla::model {
 
-/// What model::needs() returns.
+/// What model::needs() returns. The fields are in the log, in this order.
 struct Needs {
   std::string table;
   std::vector<std::string> steps;       ///< the names of the needed indexes, rules and layouts, and that of the origin
   std::string was = {};                 ///< the table's name in model::was()
   std::vector<std::string> rules = {};  ///< the elements of `steps` that name rules
+
+  friend bool operator==(const Needs&, const Needs&) = default;
 
   // For the library:
   void add_to(Commands& commands, std::string_view command, unsigned version) const;

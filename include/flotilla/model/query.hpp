@@ -29,6 +29,7 @@ template <class R>
 struct QueryCall {
   std::string_view name;
   std::vector<Bytes> args;
+  SharedSignature signature = {};
 
   /// These two decode what the untyped query() returns.
   [[nodiscard]] static Result<Answer<R>> answer(const Result<Answer<Bytes>>& raw) {
@@ -59,7 +60,7 @@ class Query<R(P...)> {
 
   constexpr std::string_view name() const noexcept { return signature_.name(); }
   QueryCall<R> operator()(const Passed<P>&... values) const {
-    return {name(), {detail::encode_argument<P>(values)...}};
+    return {name(), {detail::encode_argument<P>(values)...}, signature_.shared_signature()};
   }
 
   CommandTypes types() const { return signature_.signature().types(); }

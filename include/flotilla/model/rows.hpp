@@ -340,6 +340,7 @@ class DeclaredRows {
   void store(const K& key, std::string_view bytes, const V& row, IndexKeys&& before,
              std::optional<std::string_view> unchanged = {}, [[maybe_unused]] V* kept_row = nullptr) {
     if (has_no_old_form(bytes)) open_.refuse_key();
+    open_.require_agreed_widths();
     const auto& formats = declared_->formats();
     const auto tag = open_.tag();
     const std::size_t format = tag ? formats.format_of(*tag) : 0;

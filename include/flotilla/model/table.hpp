@@ -143,17 +143,21 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, PackOf<std::index_sequence<I..
 
   // For DB::get() and Client::get().
   static Bytes key(const K& key) { return key_to_find(key); }
-  /// Reads a row with `get(table, key)`. The origin has all rows until a single log entry clears it, so this asks the origin first.
+  SharedSignature signature() const {
+    static constinit SignatureCache known;
+    return known.of_table(type_info<K>(), formats_.names().back(), type_info<V>());
+  }
+  /// Reads a row with `get(table, key, signature)`. The origin has all rows until a single log entry clears it, so this asks the origin first.
   template <class Get>
   Result<std::optional<V>> fetch(const Passed<K>& given, const Get& get) const try {
     const K& of = given;
     if constexpr (has_origin) {
       if (const auto old = keys_.old_key(of)) {
-        const auto found = get(keys_.origin.name, key_to_find(*old));
+        const auto found = get(keys_.origin.name, key_to_find(*old), SharedSignature());
         if (!found || *found) return value(of, found);
       }
     }
-    return value(of, get(name_, key(of)));
+    return value(of, get(name_, key(of), signature()));
   } catch (const std::out_of_range& narrowed) {
     return fail(Errc::invalid_argument, narrowed.what());
   }

@@ -18,10 +18,17 @@ model::Function command_named(const DB& db, const std::string& name) {
   return found == db.commands().end() || found->name != name ? model::Function{name} : model::Function::of(*found);
 }
 
-Result<std::vector<Bytes>> command_arguments(const Exchange& exchange, const model::Caller& caller,
-                                             const model::Function& function, std::string_view body) {
-  auto arguments = model::arguments_from_json(function, body);
-  if (arguments || !function.is_typed || caller.name().empty()) return arguments;
+Result<Call> call_from_json(const Exchange& exchange, const model::Caller& caller, model::Function& function,
+                            std::string_view body, std::string_view signature) {
+  auto arguments = detail::Host(exchange.db).command_from_json(function, body, signature);
+  if (arguments) {
+    Call call(function.name);
+    call.args = std::move(arguments->args);
+    call.options.signature = std::move(arguments->signature);
+    if (arguments->shown) function = *arguments->shown;
+    return call;
+  }
+  if (!function.is_typed || caller.name().empty()) return fail(arguments.error());
   // The error describes the parameters, which are not for a token that may not call the command.
   const auto allowed = read_as(exchange.db, caller, {model::Permission::Kind::command, function.name});
   return fail(allowed ? arguments.error() : allowed.error());
@@ -50,14 +57,13 @@ Reply command_reply(const Exchange& exchange, const model::Function& function, c
 asio::awaitable<void> answer_commands(Exchange& exchange) {
   const std::string& name = exchange.target.second;
   if (name.empty()) co_return co_await answer_openapi(exchange);
-  if (const auto wrong = exchange.check_parameters("with_type")) co_return co_await exchange.send(*wrong);
-  const model::Function function = command_named(exchange.db, name);
-  auto arguments = command_arguments(exchange, exchange.caller, function, exchange.request.body());
-  if (!arguments) co_return co_await exchange.send(arguments.error());
-  Call call(name);
-  call.args = std::move(*arguments);
-  call.options = call_options(exchange);
-  const Result<Bytes> result = co_await async_command(exchange.db, std::move(call), use_awaitable);
+  if (const auto wrong = exchange.check_parameters("signature, with_type")) co_return co_await exchange.send(*wrong);
+  model::Function function = command_named(exchange.db, name);
+  auto call =
+      call_from_json(exchange, exchange.caller, function, exchange.request.body(), signature_in(exchange.target));
+  if (!call) co_return co_await exchange.send(call.error());
+  call->options.signature = std::exchange(call->options, call_options(exchange)).signature;
+  const Result<Bytes> result = co_await async_command(exchange.db, std::move(*call), use_awaitable);
   if (!result) co_return co_await exchange.send(result.error());
   Reply reply = command_reply(exchange, function, *result);
   co_await exchange.send(std::move(reply));

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/host.hpp"
 #include "flotilla/model/function_json.hpp"
 #include "http/exchange/presence.hpp"
 
@@ -14,16 +15,17 @@ namespace flotilla::http {
 namespace {
 
 Result<QueryRequest> parse_query_request(const Exchange& exchange, const model::Function& function) {
-  auto options = read_options(
-      exchange, exchange.reads() ? "args, consistency, watch, with_type" : "consistency, watch, with_type");
+  auto options = read_options(exchange, exchange.reads() ? "args, consistency, signature, watch, with_type"
+                                                         : "consistency, signature, watch, with_type");
   if (!options) return fail(options.error());
   if (exchange.reads() && !exchange.request.body().empty())
     return fail(Errc::invalid_argument, "GET takes the arguments in the parameter `args`. To send a body, use POST");
   const auto given = exchange.target.query.find("args");
-  auto args = model::arguments_from_json(
-      function, given != exchange.target.query.end() ? given->second : exchange.request.body());
-  if (!args) return fail(args.error());
-  return QueryRequest{&function, std::move(*args), std::move(*options), exchange.target.flag("with_type")};
+  auto request = query_from_json(exchange.db, function,
+                                 given != exchange.target.query.end() ? given->second : exchange.request.body(),
+                                 signature_in(exchange.target), std::move(*options));
+  if (request) request->wants_type = exchange.target.flag("with_type");
+  return request;
 }
 
 asio::awaitable<Result<model::Answer<>>> run_query(DB& db, QueryRequest& wanted, const PresenceWatch& presence) {
@@ -36,6 +38,20 @@ asio::awaitable<Result<model::Answer<>>> run_query(DB& db, QueryRequest& wanted,
 }
 
 }  // namespace
+
+std::string_view signature_in(const Target& target) {
+  const auto given = target.query.find("signature");
+  return given == target.query.end() ? std::string_view() : given->second;
+}
+
+Result<QueryRequest> query_from_json(DB& db, const model::Function& function, std::string_view body,
+                                     std::string_view signature, model::QueryOptions options) {
+  auto call = detail::Host(db).query_from_json(function, body, signature);
+  if (!call) return fail(call.error());
+  options.signature = std::move(call->signature);
+  return QueryRequest{call->shown ? std::move(call->shown) : unowned(function), std::move(call->args),
+                      std::move(options)};
+}
 
 asio::awaitable<Result<JsonAnswer>> async_answer_as_json(DB& db, const model::Function& function,
                                                          model::Answer<> answer, bool wants_type) {

@@ -1,7 +1,9 @@
 // The code that /queries/NAME, /sql and /live share.
 #pragma once
 
+#include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "http/exchange/exchange.hpp"
@@ -9,11 +11,22 @@
 namespace flotilla::http {
 
 struct QueryRequest {
-  const model::Function* function = nullptr;  ///< outlives the answer
+  std::shared_ptr<const model::Function> function;
   std::vector<Bytes> args;
   model::QueryOptions options;
   bool wants_type = false;
 };
+
+/// Shares a function that outlives the answer, and so needs no owner.
+inline std::shared_ptr<const model::Function> unowned(const model::Function& function) {
+  return {std::shared_ptr<void>(), &function};
+}
+
+/// Returns the signature from which the client was generated, or an empty text.
+std::string_view signature_in(const Target& target);
+/// Reads the arguments of a query from their JSON. `function` must outlive the answer.
+Result<QueryRequest> query_from_json(DB& db, const model::Function& function, std::string_view body,
+                                     std::string_view signature, model::QueryOptions options = {});
 
 /// Fails with unknown_command if this member has no such query.
 Result<const model::Function*> query_named(const Exchange& exchange, const std::string& name);

@@ -19,7 +19,7 @@ Result<QueryRequest> parse_sql_request(const Exchange& exchange, const model::Fu
   }
   auto call = detail::sql_call_of_json(exchange.request.body());
   if (!call) return fail(call.error());
-  return QueryRequest{&function, std::move(call->args), std::move(*options)};
+  return QueryRequest{unowned(function), std::move(call->args), std::move(*options)};
 }
 
 }  // namespace

@@ -143,6 +143,7 @@ class OpenApi {
 
   void add_types(Json& post, const model::Function& function, const std::string& prefix) {
     const std::string owner = prefix + function.name;
+    if (!function.signature.empty()) post["x-flotilla-signature"] = function.signature;
     Json parameters = Json::array();
     for (const std::string& type : function.noted_parameters())
       parameters.push_back(type_schema(document_, type, owner));

@@ -115,6 +115,8 @@ Result<LiveRequest> parse_live_request(std::string_view message) {
     } else {
       return fail(Errc::invalid_argument, R"(a message needs a text in `command`, `query` or `sql`, or "stop": true)");
     }
+    if (const auto signature = request.name.empty() ? std::nullopt : fields.take("signature", &JsonView::is_string))
+      request.signature = signature->string();
     const Result<void> read = request.kind == LiveRequest::Kind::command ? read_command_fields(fields, request)
                                                                          : read_query_fields(fields, request);
     if (!read) return fail(read.error());

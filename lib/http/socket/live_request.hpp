@@ -17,8 +17,9 @@ struct LiveRequest {
 
   std::uint64_t id = 0;
   Kind kind = Kind::stop;
-  std::string name;  ///< the name of the command or query
-  std::string body;  ///< as for POST /commands/NAME, POST /queries/NAME or POST /sql
+  std::string name;       ///< the name of the command or query
+  std::string body;       ///< as for POST /commands/NAME, POST /queries/NAME or POST /sql
+  std::string signature;  ///< from which the client was generated
   Index at_least;
   bool wants_type = false;
   std::string request_id;                   ///< of a command

@@ -248,7 +248,8 @@ class LiveSession {
     // A linearizable query sees every index that this cluster has ever sent, so `at_least` is only checked, not
     // awaited. A wait for it would outlast a stopped query, so one client could use up the member's limit of waiting
     // reads.
-    const model::QueryOptions options{.consistency = Consistency::linearizable, .caller = caller_};
+    const model::QueryOptions options{
+        .consistency = Consistency::linearizable, .caller = caller_, .signature = wanted->options.signature};
     Result<model::LiveQuery> live = exchange_.db.live_query(
         wanted->function->name, std::move(wanted->args),
         [to = unsent_.get(), id = request.id, at_least = request.at_least, function = wanted->function,
@@ -270,12 +271,12 @@ class LiveSession {
   Result<void> begin_single(const LiveRequest& request, QueryRequest wanted) {
     if (single_queries() >= queries_max)
       return fail(Errc::overloaded, "too many queries that this socket has stopped are still waiting");
-    wanted.options = *request.once;
+    wanted.options.signature = std::exchange(wanted.options, *request.once).signature;
     wanted.options.caller = caller_;
     wanted.wants_type = request.wants_type;
     const std::shared_ptr<void> single = std::make_shared<char>();
     keep(request, model::LiveQuery(), single);
-    const model::Function* const function = std::exchange(wanted.function, nullptr);
+    const auto function = std::exchange(wanted.function, nullptr);
     auto query = std::make_unique<SingleQuery>(
         SingleQuery{request.id, *function, std::move(wanted), single, single_count_, messages_, unsent_});
     asio::co_spawn(exchange_.client.get_executor(), answer_single_query(exchange_.db, std::move(query)),
@@ -285,7 +286,7 @@ class LiveSession {
 
   void keep(const LiveRequest& request, model::LiveQuery live, std::shared_ptr<void> single) {
     // The database keeps the arguments twice, and about a kilobyte besides.
-    const std::size_t bytes = 2 * request.body.size() + 1024;
+    const std::size_t bytes = 2 * request.body.size() + request.signature.size() + 1024;
     queries_.emplace(request.id, Subscription{std::move(live), std::move(single), bytes});
     memory_.set(bytes_ += bytes);
   }
@@ -299,13 +300,11 @@ class LiveSession {
     if (is_sql) {
       auto call = detail::sql_call_of_json(request.body);
       if (!call) return fail(call.error());
-      return QueryRequest{&sql_, std::move(call->args), {}};
+      return QueryRequest{unowned(sql_), std::move(call->args), {}};
     }
     const Result<const model::Function*> function = query_named(exchange_, request.name);
     if (!function) return fail(function.error());
-    auto args = model::arguments_from_json(**function, request.body);
-    if (!args) return fail(args.error());
-    return QueryRequest{*function, std::move(*args), {}};
+    return query_from_json(exchange_.db, **function, request.body, request.signature);
   }
 
   void stop(std::uint64_t id) {

@@ -24,16 +24,14 @@ bool is_worth_repeating(const Error& error) {
 void SocketCalls::begin(const LiveRequest& request, const model::Caller& caller) {
   running_ =
       std::make_shared<Running>(Running{request.id, command_named(exchange_.db, request.name), request.wants_type});
-  auto arguments = command_arguments(exchange_, caller, running_->function, request.body);
-  if (!arguments) {
-    running_->result = Result<Bytes>(fail(arguments.error()));
+  auto call = call_from_json(exchange_, caller, running_->function, request.body, request.signature);
+  if (!call) {
+    running_->result = Result<Bytes>(fail(call.error()));
     return;
   }
-  Call call(request.name);
-  call.args = std::move(*arguments);
-  call.options.request_id = request.request_id;
-  call.options.caller = caller;
-  asio::co_spawn(exchange_.client.get_executor(), run(exchange_.db, std::move(call), running_, unsent_),
+  call->options.request_id = request.request_id;
+  call->options.caller = caller;
+  asio::co_spawn(exchange_.client.get_executor(), run(exchange_.db, std::move(*call), running_, unsent_),
                  asio::detached);
 }
 

@@ -44,6 +44,7 @@ class Commands:
         self._added = []
         self._queries = []
         self._renamed = []
+        self._features = []
         self._budgets = []
 
     def add(self, function=None, *, name=None, version=1, removing=False, typed=False):
@@ -76,6 +77,10 @@ class Commands:
         """Says that a parameter, or a field or an enumerator in one, has a new name, for the timers that wait with the old one."""
         self._renamed.append((_c.text(old), _c.text(new)))
 
+    def feature(self, name: str, *, finished: bool = False) -> None:
+        """Registers a feature, which `txn.has(name)` finds on while all voters have it. It is `finished` once its old branches are gone."""
+        self._features.append((_c.text(name), int(finished)))
+
     def read_budget(self, name: str, *, rows: int = 0, bytes: int = 0) -> None:
         """Lets each call of this command read so many rows and bytes. 0 keeps the default of 100 million rows or 16 GiB."""
         self._budgets.append((_c.text(name), _c.integer(c_uint64, rows), _c.integer(c_uint64, bytes)))
@@ -102,6 +107,8 @@ class Commands:
         of_commands |= {name: typed or _signatures.UNTYPED for _, typed, name, *_ in by_version}
         for names in self._renamed:
             _c.check(library.flotilla_options_add_renamed(options, *names))
+        for feature in self._features:
+            _c.check(library.flotilla_options_add_feature(options, *feature))
         for budget in self._budgets:
             _c.check(library.flotilla_options_set_read_budget(options, *budget))
         if self._sql:

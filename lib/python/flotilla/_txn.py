@@ -1,7 +1,7 @@
 """Transactions and tables. They return copies, so no Python object points into the database."""
 import sys
 import threading
-from ctypes import c_int64, c_uint64
+from ctypes import c_int, c_int64, c_uint64
 from datetime import datetime, timedelta, timezone
 
 from . import _c
@@ -215,6 +215,10 @@ class WriteTxn(Txn):
     def random(self):
         """Returns 64 new pseudo-random bits, which are the same on all members."""
         return self._output(c_uint64, library.flotilla_txn_random).value
+
+    def has(self, feature: str) -> bool:
+        """Returns whether a feature of Commands.feature() is on. All members and all replays get the same answer."""
+        return bool(self._output(c_int, library.flotilla_txn_has, _c.text(feature)).value)
 
     def notify(self, topic, message):
         """Sends a message to the subscribers of a topic on all members, if the command succeeds."""

@@ -59,6 +59,11 @@ function argumentShapesOf(signatures) {
   return JSON.stringify(Object.fromEntries(shapes.filter(([, shape]) => /"(blob|named)"/.test(JSON.stringify(shape)))));
 }
 
+/** @param {Signatures} signatures */
+function textsOf(signatures) {
+  return Object.entries(signatures).map(([name, { text }]) => text ? `\n      ${keyOf(name)}: ${JSON.stringify(text)},` : '').join('');
+}
+
 /** @param {Description} description */
 export function moduleOf({ commands, queries, named }) {
   const recursive = Object.entries(named).flatMap(([name, shape]) => [true, false].map((isArgument) =>
@@ -82,6 +87,12 @@ export const api: Api<Functions> = {
   args: {
     commands: ${argumentShapesOf(commands)},
     queries: ${argumentShapesOf(queries)},
+  },
+  signatures: {
+    commands: {${textsOf(commands)}
+    },
+    queries: {${textsOf(queries)}
+    },
   },
 };
 `;

@@ -7,9 +7,9 @@ import { mapValues } from '../src/values.js';
  *   anyOf?: Schema[], oneOf?: Schema[], items?: Schema, prefixItems?: Schema[], properties?: Record<string, Schema>,
  *   additionalProperties?: Schema | boolean, format?: string, 'x-flotilla-type'?: string }} Schema
  * @typedef {{ content: Record<string, { schema: Schema }> }} Body
- * @typedef {{ operationId?: string, requestBody: Body, responses: Record<string, Body> }} Operation
+ * @typedef {{ operationId?: string, requestBody: Body, responses: Record<string, Body>, 'x-flotilla-signature'?: string }} Operation
  * @typedef {{ paths: Record<string, { post?: Operation }>, components: { schemas: Record<string, Schema> } }} Document
- * @typedef {Record<string, { args: Shape, result: Shape }>} Signatures
+ * @typedef {Record<string, { args: Shape, result: Shape, text?: string }>} Signatures
  * @typedef {{ commands: Signatures, queries: Signatures, named: Record<string, Shape> }} Description
  */
 
@@ -68,7 +68,8 @@ export function describe(document) {
   const operations = (prefix) => Object.fromEntries(Object.entries(document.paths).flatMap(([path, { post }]) =>
     post && path.startsWith(prefix) && !path.includes('{') ? [[decodeURIComponent(path.slice(prefix.length)), post]] : []));
   /** @param {Operation} operation */
-  const signatureOf = ({ requestBody, responses }) => ({
+  const signatureOf = ({ requestBody, responses, 'x-flotilla-signature': text }) => ({
+    text,
     args: shapeOf(requestBody.content['application/json'].schema),
     result: shapeOf(responses[200].content['application/json'].schema.properties?.result),
   });

@@ -99,7 +99,7 @@ export class Client {
     checkOptions(options, 'requestId', 'timeoutMs', 'signal');
     const requestId = headerValue('a request id', options.requestId ?? newRequestId());
     const path = pathOf('commands', name);
-    const fields = `"command":${JSON.stringify(name)},"args":${body},"with_type":${!this.#knows('commands', name)},` +
+    const fields = `"command":${JSON.stringify(name)},"args":${body},${this.#typeFields('commands', name)},` +
       `"request_id":${JSON.stringify(requestId)}`;
     this.#checkUsable();
     const request = { path, parameters: this.#parametersOf('commands', name), body, requestId, fields };
@@ -249,7 +249,29 @@ export class Client {
    * @returns {Record<string, string>}
    */
   #parametersOf(kind, name) {
-    return this.#knows(kind, name) ? {} : { with_type: 'true' };
+    if (!this.#knows(kind, name)) return { with_type: 'true' };
+    const signature = this.#signatureOf(kind, name);
+    // Proxies limit the length of a URL.
+    return signature && encodeURIComponent(signature).length <= 6000 ? { signature } : {};
+  }
+
+  /**
+   * @param {keyof Functions} kind
+   * @param {string} name
+   */
+  #signatureOf(kind, name) {
+    const signatures = this.#api?.signatures[kind];
+    return signatures && Object.hasOwn(signatures, name) ? signatures[name] : '';
+  }
+
+  /**
+   * Returns the fields of a message that tell a member which types the client knows.
+   * @param {keyof Functions} kind
+   * @param {string} name
+   */
+  #typeFields(kind, name) {
+    const signature = this.#signatureOf(kind, name);
+    return signature ? `"signature":${JSON.stringify(signature)}` : `"with_type":${!this.#knows(kind, name)}`;
   }
 
   /**
@@ -259,7 +281,7 @@ export class Client {
    */
   #questionOf(name, args) {
     const body = this.#bodyOf('queries', name, args);
-    const fields = `"query":${JSON.stringify(name)},"args":${body},"with_type":${!this.#knows('queries', name)}`;
+    const fields = `"query":${JSON.stringify(name)},"args":${body},${this.#typeFields('queries', name)}`;
     return { path: pathOf('queries', name), parameters: this.#parametersOf('queries', name), body, fields };
   }
 

@@ -94,6 +94,8 @@ export interface Api<F extends Functions = Functions> {
   named: Record<string, Shape>;
   /** The shapes of those arguments that may contain a blob. */
   args: Record<keyof Functions, Record<string, Shape>>;
+  /** The types from which this was generated. A member compares them with its own before it runs a call. */
+  signatures: Record<keyof Functions, Record<string, string>>;
   /** Is never set, and only carries the types. */
   functions?: F;
 }

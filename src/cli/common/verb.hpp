@@ -89,6 +89,7 @@ void add_follow(Program& program);
 void add_import_rows(Program& program);
 void add_export(Program& program);
 void add_migrate(Program& program);
+void add_interface(Program& program);
 void add_upkeep(Program& program);
 void add_bench(Program& program);
 void add_completion(Program& program);

@@ -21,7 +21,7 @@ namespace {
 constexpr auto migrate_details =
     R"(Runs the steps that the members' program declares, one after the other: it records the types of tables, builds
 indexes, converts rows and drops what is marked as dropped. Commands and reads continue. All voters must run the same program.
-This one needs no declarations. See docs/schema-changes.md.
+This one needs no declarations. See docs/changing.md.
 
 After each step, a program that lacks it cannot start.
 

@@ -18,10 +18,20 @@ constexpr std::size_t frame_bytes = 256u << 10;  ///< about the size of one fram
 /// Collects events for one frame.
 class FrameBuilder {
  public:
-  void add(const Event& event) {
+  explicit FrameBuilder(Interface::Rows rows) : rows_(std::move(rows)) {}
+
+  void add(Event event) {
+    Result<Bytes> converted;
+    if (rows_ && event.operation == Write::Operation::put) {
+      converted = Interface::row(*rows_, event.value);
+      if (!converted) return void(error_ = converted.error());
+      event.value = *converted;
+    }
     client::encode(event, events_);
     ++count_;
   }
+  /// Says that a row is missing, because the client's types cannot hold it. No later frame may be sent.
+  const std::optional<Error>& error() const { return error_; }
   std::size_t bytes() const { return events_.size(); }
   bool empty() const { return count_ == 0; }
   std::string finish(const FeedPosition& position, bool reset) {
@@ -31,16 +41,18 @@ class FrameBuilder {
   }
 
  private:
+  const Interface::Rows rows_;
+  std::optional<Error> error_;
   std::string events_;
   std::size_t count_ = 0;
 };
 
 /// Several frames if there is much to say. Each ends with the last event of a log entry, so the client can continue from
 /// any of them. Ends after about `bytes_max`, and then lowers `position` to the last entry that was encoded.
-std::vector<std::string> encode_changes(const News& news, std::size_t bytes_max, FeedPosition& position) {
+std::vector<std::string> encode_changes(const News& news, FrameBuilder& frame, std::size_t bytes_max,
+                                        FeedPosition& position) {
   std::size_t bytes = 0;
   std::vector<std::string> frames;
-  FrameBuilder frame;
   for (std::size_t i = 0; i < news.events.size(); ++i) {
     frame.add(news.events[i]);
     const bool last = i + 1 == news.events.size();
@@ -61,8 +73,11 @@ std::vector<std::string> encode_changes(const News& news, std::size_t bytes_max,
 /// The content of the tables that a client wants to hear about, as of one moment.
 class ClientFeed::Content {
  public:
-  Content(ReadTxn txn, const Subscribe& wanted, const ClusterId& cluster_id)
-      : txn_(std::move(txn)), prefix_(wanted.prefix), position_{cluster_id, txn_.index(), txn_.digest()} {
+  Content(ReadTxn txn, const Subscribe& wanted, const ClusterId& cluster_id, Interface::Rows rows)
+      : txn_(std::move(txn)),
+        prefix_(wanted.prefix),
+        position_{cluster_id, txn_.index(), txn_.digest()},
+        frame_(std::move(rows)) {
     if (!wanted.table.empty()) {
       tables_ = {wanted.table};
     } else if (wanted.topic.empty()) {
@@ -89,7 +104,7 @@ class ClientFeed::Content {
     return frame_.finish(done_ ? position_ : FeedPosition(), std::exchange(first_, false));
   }
   bool done() const { return done_; }
-  const std::optional<Error>& error() const { return txn_.error(); }
+  const std::optional<Error>& error() const { return txn_.error() ? txn_.error() : frame_.error(); }
 
  private:
   bool open_table() {
@@ -117,6 +132,7 @@ struct ClientFeed::Found {
 
   detail::HeldMemory memory;  ///< of the frames
   FeedPosition position;
+  std::optional<Error> error;
   std::unique_ptr<Content> content;
   std::vector<std::string> frames;
 };
@@ -141,12 +157,13 @@ struct ClientFeed::Wait {
 };
 
 ClientFeed::ClientFeed(detail::DbImpl& db, std::shared_ptr<client::FrameStream> frames, std::uint64_t request_id,
-                       Subscribe wanted, model::Caller caller)
+                       Subscribe wanted, model::Caller caller, Interface::Rows rows)
     : db_(db),
       frames_(std::move(frames)),
       request_id_(request_id),
       wanted_(std::move(wanted)),
-      caller_(std::move(caller)) {}
+      caller_(std::move(caller)),
+      rows_(std::move(rows)) {}
 
 ClientFeed::~ClientFeed() = default;
 
@@ -172,14 +189,16 @@ void ClientFeed::wait() {
     found->position = news.position;
     // A client that is expelled for these frames would come back and ask for the same ones.
     const std::size_t limit = detail::client_memory_limit(self->db_.streams());
-    if (news.view == nullptr) found->frames = encode_changes(news, limit / 16, found->position);
+    FrameBuilder builder(self->rows_);
+    if (news.view == nullptr) found->frames = encode_changes(news, builder, limit / 16, found->position);
+    found->error = builder.error();
     std::size_t bytes = 0;
     for (const std::string& frame : found->frames) bytes += frame.size();
     if (news.view != nullptr || bytes > limit / 2) {
       found->frames.clear();
       auto txn = self->db_.read_local();
       if (!txn) return self->frames_->close();  // the client tries again
-      found->content = std::make_unique<Content>(std::move(*txn), wanted, news.position.cluster_id);
+      found->content = std::make_unique<Content>(std::move(*txn), wanted, news.position.cluster_id, self->rows_);
     } else {
       found->memory.set(bytes);
       if (found->memory.is_expelled()) return;
@@ -197,6 +216,7 @@ void ClientFeed::wait() {
 void ClientFeed::take(Found& found) {
   if (ended_) return;
   wait_ = nullptr;
+  if (found.error) return end_with(*found.error);
   if (found.content) {
     content_ = std::move(found.content);
     watch(steps_);
@@ -207,13 +227,15 @@ void ClientFeed::take(Found& found) {
   for (const std::string& frame : found.frames) frames_->send(client::news_frame, frame);
 }
 
+void ClientFeed::end_with(const Error& error) {
+  client::send_answer(*frames_, request_id_,
+                      shown_to(caller_, Result<std::string>(fail(error)), db_.options().log_sink));
+  end();
+}
+
 void ClientFeed::send_content() {
   const auto frame = content_->next(Turn());
-  if (const std::optional<Error> error = content_->error()) {
-    client::send_answer(*frames_, request_id_,
-                        shown_to(caller_, Result<std::string>(fail(*error)), db_.options().log_sink));
-    return end();
-  }
+  if (const std::optional<Error> error = content_->error()) return end_with(*error);
   if (!frame) {
     awaits_turn_ = true;
     return frames_->post([self = shared_from_this()] {

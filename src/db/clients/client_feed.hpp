@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/frame_stream.hpp"
+#include "commands/interface.hpp"
 #include "db/clients/client_flow.hpp"
 #include "flotilla/caller.hpp"
 #include "flotilla/feed.hpp"
@@ -24,7 +25,7 @@ namespace flotilla::db {
 class ClientFeed final : public ClientFlow, public std::enable_shared_from_this<ClientFeed> {
  public:
   ClientFeed(detail::DbImpl& db, std::shared_ptr<client::FrameStream> frames, std::uint64_t request_id,
-             Subscribe wanted, model::Caller caller);
+             Subscribe wanted, model::Caller caller, Interface::Rows rows);
   ~ClientFeed() override;
 
   void go_on() override;
@@ -37,6 +38,7 @@ class ClientFeed final : public ClientFlow, public std::enable_shared_from_this<
 
   void wait();
   void take(Found& found);
+  void end_with(const Error& error);
   void send_content();
   void watch(std::uint64_t steps);
 
@@ -45,6 +47,7 @@ class ClientFeed final : public ClientFlow, public std::enable_shared_from_this<
   const std::uint64_t request_id_;  ///< a second answer to it says why the content cannot be read
   Subscribe wanted_;
   const model::Caller caller_;
+  const Interface::Rows rows_;        ///< nullptr: the client gets the rows as they are stored
   std::unique_ptr<Content> content_;  ///< set while the client gets the whole content
   std::shared_ptr<Wait> wait_;        ///< set while there is nothing to send
   std::uint64_t steps_ = 0;           ///< how often the client was ready for more

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -43,6 +44,7 @@ constexpr std::size_t uncounted_bytes_max = 4096;
 /// A connection is closed if its first request takes longer.
 constexpr std::chrono::seconds first_request_max{5};
 constexpr std::size_t page_bytes_max = 1u << 20;  ///< of an answer with several pairs
+constexpr std::size_t signature_bytes_max = 256u << 10;
 
 /// Returns whether the client has this pair already, from an earlier page.
 bool was_read(const KeyValue& pair, const Rows& rows, TableKind kind) {
@@ -181,6 +183,8 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   };
 
   void receive(const net::ReceivedFrame& frame);
+  SharedSignature signature_of(const client::SignatureHead& head);
+  Result<std::string> get(std::string_view table, std::string_view key, const TypeSignature* signature);
   void sign_in(const Request& request, Ask ask, std::string_view token);
   Result<void> permit(Ask ask);
   void serve(const Request& request, Ask ask, Decoder& in);
@@ -221,6 +225,9 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   bool is_earlier_client_ = false;
   model::Caller caller_;
   Subscription revocation_;
+  std::unordered_map<std::uint64_t, SharedSignature> signatures_;  ///< those that the program lacks, by their hashes
+  std::size_t signature_bytes_ = 0;
+  std::optional<detail::HeldMemory> signature_memory_;
   bool has_subscribed_ = false;
   std::shared_ptr<ClientFlow> flow_;
   std::shared_ptr<ClientRelay> relay_;          ///< if it is set, it is also the flow
@@ -237,13 +244,19 @@ void ClientSession::receive(const net::ReceivedFrame& frame) {
   Decoder in(frame.body.view());
   const client::RequestHead head = client::decode_head(in);
   if (!in.ok()) return frames_->close();
-  const auto ask = static_cast<Ask>(frame.type);
+  auto ask = static_cast<Ask>(frame.type);
   // Such a client would not show why its hello was refused, so it gets the reason with each later request.
   if (ask == Ask::hello && client::lacks_version(head)) is_earlier_client_ = true;
   if (ask != Ask::hello && is_earlier_client_) return client::refuse_earlier_client(*frames_, head.id);
   Request request{.id = head.id, .call = {.caller = caller_}};
   if (needs_token_) return sign_in(request, ask, in.rest());
   known_ = true;
+  if (ask == Ask::with_signature) {
+    const client::SignatureHead inner = client::decode_signature_head(in);
+    request.call.signature = signature_of(inner);
+    ask = inner.ask;
+    if (!in.ok() || !request.call.signature) return frames_->close();
+  }
   if (head.timeout != client::RequestHead::no_timeout) request.call.timeout = std::chrono::milliseconds(head.timeout);
   // The database has a limit of its own for commands that wait.
   if (frame.body.size() > uncounted_bytes_max && ask != Ask::command) {
@@ -262,6 +275,18 @@ void ClientSession::receive(const net::ReceivedFrame& frame) {
     held_ = true;
     release();  // the last answer may have been sent in between
   }
+}
+
+/// Returns nullptr if the client has never sent the text.
+SharedSignature ClientSession::signature_of(const client::SignatureHead& head) {
+  if (SharedSignature own = db_.interface().own_with(head.hash)) return own;
+  if (const auto known = signatures_.find(head.hash); known != signatures_.end()) return known->second;
+  auto signature = std::make_shared<const TypeSignature>(std::string(head.text));
+  if (signature->hash != head.hash || head.text.size() > signature_bytes_max) return nullptr;
+  constexpr std::size_t overhead_bytes = 128;
+  if (!signature_memory_) signature_memory_.emplace(frames_->stream());
+  signature_memory_->set(signature_bytes_ += overhead_bytes + head.text.size());
+  return signatures_[head.hash] = std::move(signature);
 }
 
 /// The first request must be a hello with the token, and the client must wait for its answer.
@@ -297,6 +322,16 @@ bool ClientSession::ends_with_token() {
   return begun.has_value();
 }
 
+Result<std::string> ClientSession::get(std::string_view table, std::string_view key, const TypeSignature* signature) {
+  const auto found = state::read_value(ReadResult(read_as(db_, caller_, {Right::read, table})), table, key);
+  if (!found) return fail(found.error());
+  const auto rows = db_.interface().rows_of(table, signature);
+  if (!rows) return fail(rows.error());
+  if (!*found) return std::string(1, '\0');
+  if (!*rows) return '\1' + **found;
+  return Interface::row(**rows, **found).map([](const Bytes& row) { return '\1' + row; });
+}
+
 Result<std::string> ClientSession::list_tables(std::optional<TableKind> only) {
   const auto txn = read_as(db_, caller_, {Right::nothing});
   if (!txn) return fail(txn.error());
@@ -325,6 +360,7 @@ void ClientSession::run_query(const Request& request, Decoder& in, Ask ask) {
   if (!in.done() || (is_live && flow_)) return frames_->close();
   wanted.options.timeout = request.call.timeout;
   wanted.options.caller = caller_;
+  wanted.options.signature = request.call.signature;
   if (is_live) {
     const auto live = std::make_shared<ClientQuery>(frames_, request.id);
     flow_ = live;
@@ -356,11 +392,10 @@ void ClientSession::serve(const Request& request, Ask ask, Decoder& in) {
       const auto consistency = static_cast<Consistency>(in.u8());
       std::string table(in.bytes());
       std::string key(in.bytes());
-      read(request, consistency, [this, table = std::move(table), key = std::move(key)](const Turn&) {
-        auto found = state::read_value(ReadResult(read_as(db_, caller_, {Right::read, table})), table, key);
-        if (!found) return Result<std::string>(fail(found.error()));
-        return Result<std::string>(*found ? '\1' + **found : std::string(1, '\0'));
-      });
+      read(request, consistency,
+           [this, table = std::move(table), key = std::move(key), signature = request.call.signature](const Turn&) {
+             return get(table, key, signature.get());
+           });
       break;
     }
     case Ask::read: {
@@ -498,6 +533,7 @@ void ClientSession::change(const Request& request, Decoder& in) {
 void ClientSession::subscribe(const Request& request, Decoder& in) {
   Subscribe wanted = client::decode_subscribe(in);
   if (!in.done() || flow_) return frames_->close();
+  wanted.signature = request.call.signature;
   if (!wanted.prefix.empty() && wanted.table.empty()) {
     return answer(request, fail(Errc::invalid_argument, "a subscription to a prefix needs a table"));
   }
@@ -520,9 +556,11 @@ void ClientSession::begin_feed(const Request& request, Subscribe wanted) {
         db_.read_local().and_then([&](const ReadTxn& txn) { return check_subscription(caller_, txn, wanted); });
     if (!allowed) return model::is_denied(allowed.error()) ? answer(request, fail(allowed.error())) : frames_->close();
   }
+  auto rows = db_.interface().rows_of(wanted.table, wanted.signature.get());
+  if (!rows) return answer(request, fail(rows.error()));
   if (!ends_with_token()) return;
   answer(request, std::string());
-  flow_ = std::make_shared<ClientFeed>(db_, frames_, request.id, std::move(wanted), caller_);
+  flow_ = std::make_shared<ClientFeed>(db_, frames_, request.id, std::move(wanted), caller_, std::move(*rows));
   flow_->go_on();
 }
 

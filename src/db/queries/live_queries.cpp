@@ -107,7 +107,9 @@ class LiveQueries::Subscriber final : public model::LiveQuery::State, public std
 
 bool LiveQueries::CallOrder::operator()(const client::WantedQuery* left, const client::WantedQuery* right) const {
   const auto parts = [](const client::WantedQuery* call) {
-    return std::tuple_cat(std::tie(call->args, call->name, call->options.timeout),
+    static const std::string untyped;
+    const std::string& signature = call->options.signature ? call->options.signature->text : untyped;
+    return std::tuple_cat(std::tie(call->args, call->name, call->options.timeout, signature),
                           detail::Callers::identity_of(call->options.caller));
   };
   return parts(left) < parts(right);

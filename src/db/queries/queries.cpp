@@ -157,7 +157,10 @@ Result<Queries::Answer> Queries::run_in_scope(const ReadTxn& txn, const Call& ca
   };
   const auto function = [this, &txn, &call](const Args& args) {
     const auto& declared = db_.declarations().queries;
-    if (const auto query = declared.find(call.name); query != declared.end()) return query->second->run(txn, args);
+    if (const auto query = declared.find(call.name); query != declared.end()) {
+      return run_for_caller(db_.interface(), call.name, call.options.signature.get(), args,
+                            [&](const Args& own) { return query->second->run(txn, own); });
+    }
     if (const BuiltInQuery built_in = built_in_query(call.name)) return built_in(db_, txn, args);
     return offered_->run(call.name, txn, args);
   };

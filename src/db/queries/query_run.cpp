@@ -54,6 +54,19 @@ Result<model::Answer<Bytes>> QueryRun::finish(Result<Bytes> result) const {
   return model::Answer<Bytes>{std::move(*result), txn_.index()};
 }
 
+Result<Bytes> run_for_caller(const Interface& interface, std::string_view name, const TypeSignature* caller,
+                             const Args& args, const std::function<Result<Bytes>(const Args&)>& query) {
+  const auto calls = interface.calls_of(FunctionKind::query, name, caller);
+  if (!calls) return fail(calls.error());
+  if (!*calls) return query(args);
+  const auto own = Interface::arguments(**calls, {args.begin(), args.end()});
+  if (!own) return fail(own.error());
+  const std::vector<std::string_view> views(own->begin(), own->end());
+  return query(Args(views)).and_then([&](const Bytes& result) {
+    return Interface::result(FunctionKind::query, **calls, result);
+  });
+}
+
 Error unknown_query(std::string_view name) {
   return {Errc::unknown_command, fmt::format("the program of this member has no query {}", in_quotes(name))};
 }

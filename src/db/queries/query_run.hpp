@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "commands/interface.hpp"
 #include "flotilla/answer.hpp"
 #include "flotilla/command.hpp"
 #include "state/txn/query_scope.hpp"
@@ -31,6 +32,10 @@ class QueryRun {
   const std::string_view name_;
   detail::QueryScope scope_;
 };
+
+/// Runs a query for a caller that may have other types than the program.
+Result<Bytes> run_for_caller(const Interface& interface, std::string_view name, const TypeSignature* caller,
+                             const Args& args, const std::function<Result<Bytes>(const Args&)>& query);
 
 Error unknown_query(std::string_view name);
 

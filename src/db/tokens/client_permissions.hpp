@@ -16,6 +16,7 @@ inline model::Permission permission_for(client::Ask ask) {
   constexpr auto monitor = model::Permission::Kind::monitor;
   switch (ask) {
     case hello:
+    case with_signature:  // the request within it counts
     case command:
     case query:
     case live_query:

@@ -120,7 +120,8 @@ void CommandSets::compare() {
   }
   collect_shapes(shapes);
   const auto is_own = [this](const auto& member) { return member.second == own_shapes_; };
-  awaits_own_session_ = std::ranges::none_of(nodes_->shapes, is_own) && state::ProgramNotes::in(own_shapes_);
+  awaits_own_session_ = std::ranges::none_of(nodes_->shapes, is_own) &&
+                        (nodes_->versions != nullptr || state::ProgramNotes::in(own_shapes_));
   rollout_ = ProgramRollout(shapes, learners);
   const std::vector<std::string> reported = std::exchange(without_version_, {});
   partial_.clear();
@@ -149,7 +150,7 @@ void CommandSets::examine(std::string_view command, std::string_view payload) {
   if (!mixed_.contains(command) || std::ranges::count(without_version_, command) > 0) return;
   const auto call = state::decode_command(payload);
   const auto shapes = shapes_.find(command);
-  if (!call || shapes == shapes_.end()) return;
+  if (!call || shapes == shapes_.end() || !call->caller.signature.empty() || rollout_.converts(command)) return;
   const auto fits = [&](const state::Shape& shape) { return shape.check(call->args).has_value(); };
   if (std::ranges::any_of(shapes->second, fits) && !std::ranges::all_of(shapes->second, fits))
     without_version_.emplace_back(command);
@@ -180,7 +181,7 @@ std::optional<Error> CommandSets::refuse_timer(const state::CommandPayload& time
   const auto shapes = shapes_.find(timer.name);
   if (shapes == shapes_.end()) return std::nullopt;
   for (const state::Shape& shape : shapes->second) {
-    if (auto fits = shape.check(timer.args); !fits) return fits.error();
+    if (auto fits = shape.check_timer(timer.args); !fits) return fits.error();
   }
   return std::nullopt;
 }
@@ -243,8 +244,8 @@ std::optional<std::string> lacks_commands(NodeId id, const raft::Configuration& 
   }
   for (const std::string& name : wanted) {
     if (found.contains(name)) continue;
-    return fmt::format("all voters have the command '{}', but member {:016x} lacks it or has only other versions", name,
-                       id.value);
+    return fmt::format("all voters have {}, but member {:016x} lacks it or has only other versions",
+                       command_in_words(name), id.value);
   }
   return std::nullopt;
 }

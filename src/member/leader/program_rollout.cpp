@@ -33,7 +33,7 @@ ProgramRollout::ProgramRollout(const std::vector<const state::Shapes*>& voters,
 std::optional<Error> ProgramRollout::refuse(std::string_view command, std::string_view payload) const {
   const auto learner = with_learner_.find(session_of_call(payload));
   const auto* const dispute = (learner == with_learner_.end() ? voters_ : learner->second).dispute(command);
-  if (dispute == nullptr || !dispute->misreads) return std::nullopt;
+  if (dispute == nullptr || !dispute->misreads || dispute->converts) return std::nullopt;
   return Error(
       Errc::unknown_command,
       fmt::format("the call was not applied, because between the members' programs, {}. Call it again when all "

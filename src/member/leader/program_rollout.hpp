@@ -23,6 +23,11 @@ class ProgramRollout {
   /// Returns unknown_command if the voters and the caller would not all read the arguments of this call in the same
   /// way.
   std::optional<Error> refuse(std::string_view command, std::string_view payload) const;
+  /// Whether the voters' parameters of this command differ only by added fields.
+  bool converts(std::string_view command) const {
+    const auto* const dispute = voters_.dispute(command);
+    return dispute != nullptr && dispute->converts;
+  }
   /// The indexes that a voter cannot maintain.
   const state::TableParts& unmaintained() const { return unmaintained_; }
 

@@ -50,6 +50,7 @@ Status Reporting::status() const {
   status.oldest_reader_age = store.databases().oldest_reader_age();
   status.pinned_bytes = store.databases().pinned_bytes();
   status.old_versions = context_.data_dir.program().old_versions(status.first_index);
+  status.features = context_.data_dir.program().features(status.first_index, status.members);
   if (const auto failed = store.machine().failed_timers()) {
     for (const auto& [command, count] : failed->by_command) status.failed_timers.push_back({command, count});
   }

@@ -70,7 +70,7 @@ void apply_renames(detail::TypeTree& old, const detail::TypeTree& own, const det
   for (detail::TypeTree& field : old.parts) {
     if (place_of(wanted, field.field) < wanted.size()) continue;
     const auto is_it = [&](const std::string& name) {
-      return place_of(taken, name) == taken.size() && leads_to(edits, field.field, name);
+      return place_of(taken, name) == taken.size() && encoding::leads_to(edits, field.field, name);
     };
     if (const auto name = std::ranges::find_if(wanted, is_it); name != wanted.end()) field.field = *name;
   }

@@ -9,23 +9,12 @@
 
 namespace flotilla::state {
 
-bool leads_to(const detail::NameEdits& edits, const std::string& from, const std::string& to) {
-  std::vector<std::string> reached{from};
-  for (std::size_t at = 0; at < reached.size(); ++at) {
-    for (const auto& [names, keeps_values] : edits) {
-      if (keeps_values && names.first == reached[at] && std::ranges::count(reached, names.second) == 0)
-        reached.push_back(names.second);
-    }
-  }
-  return std::ranges::count(reached, to) > 0;
-}
-
 bool is_rename(const detail::NameEdits& edits, const NewName& name) {
-  return leads_to(edits, name.from, name.to);
+  return encoding::leads_to(edits, name.from, name.to);
 }
 
 bool is_rename(const detail::NameEdits& edits, const ProgramNotes& writer, const NewName& name) {
-  return is_rename(edits, name) || (writer.name_edits && leads_to(*writer.name_edits, name.to, name.from));
+  return is_rename(edits, name) || (writer.name_edits && encoding::leads_to(*writer.name_edits, name.to, name.from));
 }
 
 bool is_replacement(const detail::NameEdits& edits, const NewName& name) {

@@ -12,8 +12,6 @@ namespace flotilla::state {
 
 using NewName = encoding::MeaningChange::NewName;
 
-/// Whether the edits lead from the one name to the other, in one rename or several.
-bool leads_to(const detail::NameEdits& edits, const std::string& from, const std::string& to);
 bool is_rename(const detail::NameEdits& edits, const NewName& name);
 /// Also accepts the way back from a rename that `writer` has declared.
 bool is_rename(const detail::NameEdits& edits, const ProgramNotes& writer, const NewName& name);

@@ -89,6 +89,15 @@ void require_same_writes(detail::WriteTxnState& command, std::string_view table,
   }
 }
 
+const std::string* disputed_width(const detail::WriteTxnState& command, std::string_view table,
+                                  const StoredTable* stored) {
+  for (const auto& [name, layout] : command.program().voters->disputed_widths()) {
+    if (name == table && command.rules().awaits_widening && (stored == nullptr || !stored->offers(layout)))
+      return &layout;
+  }
+  return nullptr;
+}
+
 bool check_truncation(detail::WriteTxnState& command, std::string_view table, const StoredTable* stored,
                       std::string_view key, std::string_view row) {
   const Programs& voters = *command.program().voters;
@@ -119,7 +128,7 @@ bool check_truncation(detail::WriteTxnState& command, std::string_view table, co
       ", and was cut off as an older voter cuts it. Finish the upgrade, migrate, and correct the row with `flotilla "
       "put`";
   log_line(*command.program().log_sink, LogLevel::warning, "{}", truncation);
-  command.set_caveat(std::move(truncation), table);
+  command.set_caveat(std::move(truncation));
   return true;
 }
 
@@ -148,8 +157,7 @@ void refuse_lost_value(detail::WriteTxnState& command, std::string_view table, c
                                           : field->empty() ? "would change its value"
                                                            : "would change the field " + *field);
   // The voters with the older program store the row, so this one must too.
-  if (!have_all_layouts)
-    return command.set_caveat(problem + ". Finish the upgrade, and then write that row again", table);
+  if (!have_all_layouts) return command.set_caveat(problem + ". Finish the upgrade, and then write that row again");
   command.came_too_early();
   throw not_ready_error(table, {}, problem + ". Call again after the migration. `flotilla status` shows its steps");
 }

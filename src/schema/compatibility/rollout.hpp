@@ -17,9 +17,15 @@ namespace flotilla::state {
 /// strict call fails on all members. If only this member differs, it refuses the entry.
 void require_same_writes(detail::WriteTxnState& command, std::string_view table, const StoredTable* stored);
 
+/// Returns a layout that widens a number in the rows of the table, if only some voters have it. The program of the others would cut
+/// the number off before the library sees it, and they may be the majority. So no command may store a row until the voters agree.
+const std::string* disputed_width(const detail::WriteTxnState& command, std::string_view table,
+                                  const StoredTable* stored);
+
 /// Checks whether a number in `row`, which has the program's newest type, is truncated in the type in which it will be
 /// stored. If so, it throws model::NotReady in a strict call, provided that all voters widen that number and so throw
-/// too. Otherwise it reports the truncated number to the log and the caller, and returns true.
+/// too. Otherwise this member only follows what the voters' programs do. It then reports the truncated number to the log and to
+/// its own caller, and returns true.
 bool check_truncation(detail::WriteTxnState& command, std::string_view table, const StoredTable* stored,
                       std::string_view key, std::string_view row);
 

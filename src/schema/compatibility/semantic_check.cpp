@@ -5,7 +5,9 @@
 
 #include <fmt/format.h>
 
+#include "encoding/call_mapping.hpp"
 #include "encoding/meaning.hpp"
+#include "encoding/signature.hpp"
 #include "encoding/type_tree.hpp"
 #include "schema/compatibility/edit_advice.hpp"
 #include "schema/compatibility/new_names.hpp"
@@ -145,6 +147,14 @@ Misreading misread_unrecorded(const ReadTxn& txn, const StoredPart& recorded, co
   return found ? Misreading(*found + ". Start a program that has it") : std::nullopt;
 }
 
+/// Whether a timer with these parameters gets all that the signature adds from its defaults.
+bool only_appends_fields(std::string_view parameters, std::string_view signature) {
+  const encoding::CallMapping calls(encoding::function_signature(parameters, {}), signature, {},
+                                    {.is_between_members = true});
+  const encoding::TypeDifferences& found = calls.of_arguments();
+  return found.adds_fields && !found.conflict && !found.narrowing && found.keeps_positions;
+}
+
 }  // namespace
 
 TableChange change_of(const detail::TableDeclaration& table, const StoredTable& stored, const SchemaNotes& notes) {
@@ -223,7 +233,8 @@ Misreading misread_timers(const ReadTxn& txn, const Commands& commands, const Pr
   for (const auto& [name, text] : own.parameters) {
     const encoding::MeaningChange change = compare_parameters(writer, own, name);
     const auto& types = commands.all().at(name).rbegin()->second.types;
-    if (change.reshaped && types) disputed[name] = {*change.reshaped, Shape::parse(types->shape)};
+    if (change.reshaped && types && !only_appends_fields(writer.parameters.at(name), types->signature))
+      disputed[name] = {*change.reshaped, Shape::parse(types->shape)};
     for (const NewName& one : change.new_names) {
       if (is_rename(detail::Declarations::of(commands).name_edits, writer, one)) continue;
       disputed[name] = {change_text(one), {}, advice_on_parameter(one) + ". Otherwise, keep"};

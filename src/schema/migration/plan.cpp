@@ -13,6 +13,7 @@
 #include "schema/migration/findings.hpp"
 #include "schema/migration/rule_steps.hpp"
 #include "schema/tables/sequence.hpp"
+#include "state/txn/needs.hpp"
 #include "state/txn/txn_state.hpp"
 #include "state/values/row_errors.hpp"
 #include "state/values/stored_schema.hpp"
@@ -263,27 +264,6 @@ std::vector<Status::Step> plan_steps(const detail::Declarations& program, const 
   }
   for (const auto& [name, table] : program.tables) plan.add_drops(*table);
   return plan.take();
-}
-
-std::optional<std::string> first_unmet(const std::vector<model::Needs>& needs, const Catalog& catalog) {
-  for (const model::Needs& one : needs) {
-    const bool has_final_name = one.was.empty() || has_moved(catalog.schema.get(), one.was, one.table);
-    const std::string& table = has_final_name ? one.table : one.was;
-    const StoredTable* const stored = stored_in(catalog, table);
-    for (const std::string& step : one.steps) {
-      if (std::ranges::count(one.rules, step) > 0) {
-        const StoredRule* const rule = stored == nullptr ? nullptr : stored->rule(step);
-        // A total that is built again still counts, or the cluster would go back to an older version of the command.
-        const bool is_being_added = rule != nullptr && rule->phase == StoredRule::Phase::building && stored->step &&
-                                    stored->step->kind == StepKind::rule;
-        if (rule == nullptr || is_being_added || rule->is_unproven()) return index_table(table, step);
-        continue;
-      }
-      if (step == one.was && !has_final_name) return one.table;
-      if (step != one.was && (stored == nullptr || !stored->offers(step))) return index_table(table, step);
-    }
-  }
-  return std::nullopt;
 }
 
 }  // namespace flotilla::state

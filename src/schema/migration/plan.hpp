@@ -26,8 +26,4 @@ const Status::Step* next_step(const std::vector<Status::Step>& steps, bool may_d
 std::vector<Status::Step> plan_steps(const detail::Declarations& program, const Catalog& catalog,
                                      bool records_meanings = false);
 
-/// Returns the first of the needed indexes, layouts and rules that a command cannot use yet, as "table.name". For a
-/// move that has not ended, it returns the name of the new table.
-std::optional<std::string> first_unmet(const std::vector<model::Needs>& needs, const Catalog& catalog);
-
 }  // namespace flotilla::state

@@ -228,6 +228,11 @@ Result<void> check_drop(const Commands& commands, const Status::Step& drop) {
     if (versions.size() < 2 || newest == needs.end()) continue;
     for (const model::Needs& one : newest->second) {
       if (one.table != drop.table || (!drop.name.empty() && std::ranges::count(one.steps, drop.name) == 0)) continue;
+      if (is_feature_command(command)) {
+        return fail(Errc::command_failed,
+                    fmt::format("the step to {} was not begun, because {} needs it. Register the feature without that",
+                                drop.description(), command_in_words(command)));
+      }
       return fail(
           Errc::command_failed,
           fmt::format("the step to {} was not begun, because the newest version of the command '{}' needs it. Add a "

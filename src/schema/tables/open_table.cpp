@@ -20,6 +20,7 @@
 #include "schema/tables/table_copy.hpp"
 #include "schema/tables/unenforced.hpp"
 #include "schema/tables/unique_claims.hpp"
+#include "schema/tables/unknown_fields.hpp"
 #include "state/txn/table_access.hpp"
 #include "state/values/row_errors.hpp"
 
@@ -91,7 +92,10 @@ OpenTable::OpenTable(const Table& rows, const Opener& opener) : rows_(rows), nam
   if (is_origin_) rows_ = TableAccess::beside(rows, name_ = opener.was);
   const state::KnownTable* const known = schema == nullptr ? nullptr : schema->find(name_);
   WriteTxnState* const command = TableAccess::command_of(rows);
-  if (command != nullptr) state::require_same_writes(*command, name_, known == nullptr ? nullptr : &known->stored);
+  if (command != nullptr) {
+    state::require_same_writes(*command, name_, known == nullptr ? nullptr : &known->stored);
+    disputed_width_ = state::disputed_width(*command, name_, known == nullptr ? nullptr : &known->stored);
+  }
   if (known == nullptr || !known->stored.is_guarded()) {
     if (command != nullptr && state::find_table(Declarations::of(*command->program().commands), name_) == nullptr)
       throw model::Rejected(Errc::invalid_argument,
@@ -145,6 +149,20 @@ void OpenTable::refuse_key() const {
   throw_not_ready(
       rows_, name_, {},
       fmt::format("the rows are still in the table {}, which cannot have this key. Call DB::migrate()", name_));
+}
+
+void OpenTable::refuse_disputed_width() const {
+  WriteTxnState& command = *TableAccess::command_of(rows_);
+  const Error early =
+      state::not_ready_error(
+          name_, {},
+          fmt::format("only some voters have the layout {} of {}, so the others could cut off a number. "
+                      "Call again when all of them run the same program",
+                      *disputed_width_, name_))
+          .error();
+  command.came_too_early();
+  command.set_misuse(early);  // it must fail even if it catches the exception
+  throw model::Rejected(early.errc(), early.message());
 }
 
 void OpenTable::refuse_bound() const {
@@ -215,6 +233,7 @@ bool OpenTable::write(std::string_view key, std::optional<std::string_view> row,
                       IndexKeys after) const {
   WriteTxnState& command = *TableAccess::command_of(rows_);
   state::check_enforced(*this, key, row);
+  if (!command.findings().unknown_fields.empty()) state::keep_unknown_fields(command, *this, key, row);
   if (has_rules_) return state::RuleEnforcer(*this).write(key, row, std::move(before), std::move(after));
   WriteTable table = TableAccess::unguarded(rows_);
   const auto write_row = [&] {

@@ -22,25 +22,7 @@ const TableDeclaration& registered_table(std::string_view name) {
   throw model::Rejected(Errc::invalid_argument, fmt::format("the table {} is not registered", in_quotes(name)));
 }
 
-std::size_t format_with(const TableDeclaration& table, std::uint32_t tag) {
-  const auto found = std::ranges::find_if(
-      table.formats, [tag](const FormatDeclaration& format) { return tag_of_layout(format.layout) == tag; });
-  if (found == table.formats.end())
-    throw std::runtime_error("it is stored in a layout that this program does not declare");
-  return found - table.formats.begin();
-}
-
 }  // namespace
-
-Bytes converted_row(const TableDeclaration& table, std::string_view row, std::uint32_t tag) {
-  if (table.formats.back().row_type == "bytes") return Bytes(row);  // such a row may look as if it had a tag
-  std::size_t format = format_with(table, take_tag(row));
-  const std::size_t wanted = format_with(table, tag);
-  Bytes value(row);
-  for (; format < wanted; ++format) value = table.formats[format + 1].convert(value);
-  for (; format > wanted; --format) value = table.formats[format].revert(value);
-  return with_tag(tag, std::move(value));
-}
 
 RowWriter::RowWriter(WriteTxn& txn, std::string_view table)
     : declared_(registered_table(table)),
@@ -62,6 +44,7 @@ bool RowWriter::contains(std::string_view key) const {
 void RowWriter::put(std::string_view key, std::string_view row) const {
   const Bytes present = present_key(key);
   if (present.empty() && open_.is_origin()) open_.refuse_key();
+  open_.require_agreed_widths();
   const std::uint32_t newest = tag_of_layout(declared_.formats.back().layout);
   const std::uint32_t stored = open_.tag().value_or(tag_of_layout(declared_.formats.front().layout));
   const Bytes whole = converted_row(declared_, row, newest);

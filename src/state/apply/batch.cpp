@@ -26,7 +26,6 @@
 #include "state/access/suspension.hpp"
 #include "state/earlier/rules.hpp"
 #include "state/earlier/sessions.hpp"
-#include "state/rows/caveats.hpp"
 #include "state/rows/failed_timers.hpp"
 #include "state/rows/rows.hpp"
 #include "state/rows/timers.hpp"
@@ -98,7 +97,8 @@ Batch::Batch(BatchTxn::Open txn, const Parts& parts, const Applied& before)
   parts.requests.record_to(parts.effects);
   parts.monitor.begin_batch();
   state_.checksums().follow(parts.database.passed_keys());
-  state_.serve({&parts.commands, &parts.log_sink, &parts.voter_shapes.programs()});
+  state_.serve({&parts.commands, &parts.log_sink, &parts.voter_shapes.programs(), &parts.voter_shapes.signatures(),
+                &features_on_});
 }
 
 /// The leader stamps entries with times that never decrease. If a leader failed to do so, all members still agree,
@@ -138,6 +138,7 @@ Result<BatchStep> Batch::run(std::span<const raft::Entry> entries) {
     result_hash_ = 0;
     stored_result_ = nullptr;
     stored_caveat_ = {};
+    if (entry.type != raft::EntryType::command) features_.reset();
     if (parts_.effects != nullptr) parts_.effects->begin_entry();
     // Only commands depend on the program, so the other entries simply run again.
     const bool has_record = !parts_.records.empty() && entry.type == raft::EntryType::command;
@@ -245,6 +246,22 @@ bool Batch::is_suspended(const CommandPayload& call) const {
 void Batch::answer(const CallId& call, const raft::Entry& entry, Result<Bytes> result) {
   if (!result) effect_.code = static_cast<std::uint16_t>(result.error().code().value());
   outcomes_.push_back({call, entry.index, entry.term, std::move(result)});
+  restore_answer();
+}
+
+/// Gives the newest answer the type that this program declares. That has no part in the digest.
+void Batch::restore_answer() {
+  parts_.voter_shapes.signatures().restore(parts_.command.name, outcomes_.back().result, parts_.sessions.signatures());
+}
+
+/// Returns the error with which all members fail a call, because of how their programs differ. Fails with unknown_command if this
+/// program cannot do what the voters do.
+Result<std::optional<Error>> Batch::judge_call(const CommandFn& command, const raft::Entry& entry) {
+  const CommandPayload& payload = parts_.command;
+  auto converted = parts_.voter_shapes.signatures().arguments(command, payload, parts_.sessions);
+  if (!converted) return fail(converted.error());
+  if (!*converted) return parts_.voter_shapes.refuse(payload, entry.version(), entry.index, rules_);
+  return own_arguments_.emplace(std::move(**converted)).refusal;
 }
 
 Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
@@ -271,10 +288,12 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
                 fmt::format("entry {} of the log runs the command '{}', which this program has not registered",
                             entry.index.value, command_label(payload.name, version)));
   }
-  parts_.voter_shapes.update(parts_.commands, parts_.sessions, applied_);
+  parts_.voter_shapes.update(parts_.sessions, applied_);
   rules_ = earlier::rules_of(entry, payload, parts_.voter_shapes.programs());
-  const auto refusal =
-      is_listed || is_disputed ? std::nullopt : parts_.voter_shapes.refuse(payload, version, entry.index);
+  own_arguments_.reset();
+  const bool may_run = !is_listed && !is_disputed;
+  auto refusal = follow_features(entry, may_run);
+  if (refusal && !*refusal && may_run) refusal = judge_call(*command, entry);
   if (!refusal) return fail(refusal.error());
   // Such a call leaves no trace: its timer stays, and its request id can be used again.
   const bool too_early = *refusal && **refusal == Errc::unknown_command;
@@ -292,17 +311,9 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
     auto before = ended_before(entry);
     if (!before) return fail(before.error());
     if (*before) {
-      int code = parts_.requests.prolong(rows(), payload.request, time_of(entry));
+      const int code = parts_.requests.prolong(rows(), payload.request, time_of(entry));
       if (code != 0) return fail(lmdb::error_of(code, "remember a request for longer"));
-      std::string caveat;
-      if (Index first_entry; (*before)->result) {
-        code = parts_.requests.entry_of(rows(), payload.request.id, time_of(entry), first_entry);
-        if (code == 0) code = find_caveat(rows(), state_.catalog().schema.get(), first_entry, caveat);
-      }
-      if (code != 0) return fail(lmdb::error_of(code, "read a request"));
-      finish(entry, std::move(**before));
-      add_caveat(outcomes_.back(), caveat);
-      return BatchStep::done;
+      return finish(entry, std::move(**before));
     }
   }
   if (suspended) return execute(*command, entry, suspended_error(payload.name));
@@ -354,17 +365,10 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
   if (payload.request.is_timer() && !ending->result && !ending->is_early) {
     if (auto kept = keep_failed_timer(entry, ending->result.error()); !kept) return fail(kept.error());
   }
-  const std::string& caveat = state_.findings().caveat;
-  if (const auto& schema = state_.catalog().schema; ending->result && !caveat.empty() && schema) {
-    const std::string& name = state_.findings().cut_table;
-    if (const KnownTable* const table = schema->find(name))
-      parts_.deferred_work.truncations.add(entry.index.value, {name, table->stored.format.layout, caveat});
-  }
+  if (ending->result) stored_caveat_ = state_.findings().caveat;
   if (is_named(payload) && (ending->result || !leaves_request_open(payload, ending->result.error(), rules_))) {
-    int code =
+    const int code =
         parts_.requests.store(rows(), payload, entry.index, time_of(entry), ending->result, ending->replicated_text);
-    if (ending->result) stored_caveat_ = caveat;
-    if (code == 0 && !stored_caveat_.empty()) code = store_caveat(rows(), entry.index, payload.request.id, caveat);
     if (code != 0) return fail(lmdb::error_of(code, "remember a request"));
   }
   finish(entry, std::move(*ending));
@@ -372,7 +376,7 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
   if (is_named(payload) && stored_result_ != nullptr && stored_result_->code == 0 &&
       !earlier::is_applied_unconfirmed(entry))
     result_hash_ = hash_of_result(stored_result_->bytes);
-  add_caveat(outcomes_.back(), caveat);
+  add_caveat(outcomes_.back(), stored_caveat_);
   return BatchStep::done;
 }
 
@@ -383,6 +387,7 @@ BatchStep Batch::finish(const raft::Entry& entry, Ending ending) {
     answer(call, entry, parts_.sessions.refuse_full(call));
   } else {
     stored_result_ = parts_.sessions.store(call, ending.result, ending.replicated_text, ending.is_kept_whole);
+    if (ending.result && ending.own_result) ending.result = std::move(*ending.own_result);
     answer(call, entry, std::move(ending.result));
   }
   return BatchStep::done;
@@ -460,6 +465,13 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   has_called_ = true;
   state_.begin_command(entry.term, entry.index, time_of(entry), rules_);
   state_.set_digest_before(applied_.digest);
+  const VoterSignatures& signatures = parts_.voter_shapes.signatures();
+  if (payload.request.is_timer() && rules_.pads_timers) own_arguments_ = signatures.padded(command, payload.args);
+  std::vector<std::string_view> converted;
+  if (own_arguments_) {
+    converted.assign(own_arguments_->values.begin(), own_arguments_->values.end());
+    state_.findings().unknown_fields = own_arguments_->unknown;
+  }
   if (rules_.limits_reads && !is_library_command(payload.name))
     state_.reads() = ReadCount(parts_.commands.read_budget_of(payload.name));
   auto reads = parts_.monitor.record_reads(payload, state_);
@@ -483,7 +495,7 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
     static WriteTxn txn;  // static, because a command may keep a reference to it
     const Result<void> allowed =
         payload.caller.name.empty() ? Result<void>() : state_.act_for(payload.caller, payload.name);
-    ending.result = allowed ? command(txn, Args(payload.args)) : fail(allowed.error());
+    ending.result = allowed ? command(txn, Args(own_arguments_ ? converted : payload.args)) : fail(allowed.error());
     if (ending.result && state_.deferred_check()) state_.deferred_check()->check(txn);
     if (!ending.result) ending.result = fail(normalised(ending.result.error(), state_.rules()));
   } catch (const std::bad_alloc& exception) {
@@ -531,6 +543,8 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   if (auto written = state_.write_runs(); !written) return fail(written.error());
   if (auto retired = state_.retire_indexes(); !retired) return fail(retired.error());
   ending.is_kept_whole = !state_.rules().limits_kept_results;
+  if (auto stored = payload.call.session == 0 ? std::nullopt : signatures.stored_result(command, *ending.result))
+    ending.own_result = std::exchange(*ending.result, std::move(*stored));
   if (auto checked = check_result(*ending.result); !checked) ending.result = fail(checked.error());
   return ending;
 }
@@ -573,9 +587,7 @@ Result<void> Batch::write_rows() {
   if (code == 0) {
     const std::size_t count =
         (applied_.index - before_) * Requests::removed_per_entry + sweeps_ * Requests::removed_per_sweep;
-    const bool may_forget = applied_.time >= parts_.requests.next_expiry();
     code = parts_.requests.end_batch(rows, applied_.time, count);
-    if (code == 0 && may_forget) code = remove_caveats(rows, parts_.requests, applied_.time, count);
   }
   if (code == 0) {
     code = rows.put(applied_key, encode(AppliedRow{applied_.index, applied_.term, applied_.time,

@@ -9,7 +9,9 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "agreement/votes.hpp"
@@ -51,6 +53,8 @@ struct Ending {
   std::size_t copied_bytes = 0;  ///< see WriteTxnState::copied_bytes()
   bool is_kept_whole = false;    ///< see StoredResult::of()
   bool is_early = false;         ///< the call has failed, but may succeed after a migration or an upgrade
+  std::optional<Bytes> own_result =
+      {};  ///< the answer on this member, if `result` is in the form that the voters store
 };
 
 /// What earlier runs of the same batch found out about its commands. The keys are indexes of their entries.
@@ -126,6 +130,13 @@ class Batch {
   bool is_buffered() const noexcept { return txn_->is_buffered(); }
 
  private:
+  /// What switch_features() has found, and the schema on which that depends.
+  struct FeaturesNow {
+    std::shared_ptr<const StoredSchema> schema;
+    std::optional<Error> refusal = {};  ///< of all calls, because the voters have no branch in common
+    std::string unfit = {};             ///< says why this program cannot follow the voters
+  };
+
   Result<BatchStep> run(std::span<const raft::Entry> entries);
   Result<BatchStep> run_entry(const raft::Entry& entry);
   Result<void> apply_configuration(const raft::Entry& entry);
@@ -136,8 +147,10 @@ class Batch {
   void ran(const raft::Entry& entry);
   void answer(const CallId& call, const raft::Entry& entry, Result<Bytes> result);
   Result<BatchStep> apply_command(const raft::Entry& entry);
+  void restore_answer();
   Result<BatchStep> execute(const CommandFn& command, const raft::Entry& entry, const std::optional<Error>& refusal);
   BatchStep finish(const raft::Entry& entry, Ending ending);
+  Result<std::optional<Error>> judge_call(const CommandFn& command, const raft::Entry& entry);
   static void add_caveat(Outcome& outcome, std::string_view caveat);
   int end_timer(std::string_view id);
   int keep_timer();
@@ -150,6 +163,9 @@ class Batch {
   void record(EffectOp::Kind kind, std::string_view key, std::string_view value = {}) const {
     if (parts_.effects != nullptr) parts_.effects->add(kind, key, value);
   }
+  // features.cpp
+  Result<std::optional<Error>> follow_features(const raft::Entry& entry, bool may_run);
+  const FeaturesNow& switch_features(Index entry);
   // redo.cpp
   Result<BatchStep> redo_from_journal(const raft::Entry& entry);
   Result<BatchStep> redo_call(const raft::Entry& entry, const RedoRecord& record);
@@ -177,6 +193,9 @@ class Batch {
   Effect effect_;                                ///< of the entry that runs
   const StoredResult* stored_result_ = nullptr;  ///< what that entry has added to its session
   std::string_view stored_caveat_;
+  std::optional<OwnArguments> own_arguments_;  ///< of the entry that runs, if its own had other types
+  std::optional<FeaturesNow> features_;        ///< any entry but a command resets it
+  std::set<std::string, std::less<>> features_on_;
   SharedBytes own_timer_;  ///< see end_timer()
   std::size_t effects_before_timer_ = 0;
   bool timer_ended_ = false;

@@ -52,6 +52,12 @@ Result<Bytes> run(std::string_view label, const CommandFn& command, const std::f
   }
   seen.threw = thrown != nullptr;
   Result<Bytes> result = seen.result;
+  // Members whose programs have different fields in the result must still agree on the others.
+  const auto [name, version] = parse_label(label);
+  const CommandFn* const registered = state->program().commands->find(name, version);
+  if (auto common = result && registered != nullptr ? state->program().signatures->common_result(*registered, *result)
+                                                    : std::nullopt)
+    seen.result = std::move(*common);
   if (!state->fault()) ran(std::move(seen));  // after a local fault, this run does not count
   if (thrown) std::rethrow_exception(thrown);
   return result;

@@ -114,7 +114,6 @@ void StateMachine::forget_from(Index index) {
   FLOTILLA_ASSERT(index > ran_.index);
   read_records_ = {};
   if (index <= recorded_through()) redo_log_->remove_after(index.previous());
-  deferred_work_.truncations.forget_from(index.value);
 }
 
 Index StateMachine::follow_failures() {

@@ -9,7 +9,6 @@
 #include "commands/command_label.hpp"
 #include "state/apply/batch.hpp"
 #include "state/earlier/sessions.hpp"
-#include "state/rows/caveats.hpp"
 #include "state/rows/failed_timers.hpp"
 #include "state/rows/timers.hpp"
 
@@ -67,10 +66,11 @@ Result<BatchStep> Batch::redo_call(const raft::Entry& entry, const RedoRecord& r
     result = parts_.sessions.refuse_full(call.call);
   }
   result_hash_ = record.result_hash;
-  if (result) outcomes_.push_back({call.call, entry.index, entry.term, std::move(*result)});
-  if (result) add_caveat(outcomes_.back(), record.caveat);
-  const int code = record.caveat.empty() ? 0 : store_caveat(rows(), entry.index, call.request.id, record.caveat);
-  return row_written(code).map([] { return BatchStep::done; });
+  if (!result) return BatchStep::done;
+  outcomes_.push_back({call.call, entry.index, entry.term, std::move(*result)});
+  restore_answer();
+  add_caveat(outcomes_.back(), record.caveat);
+  return BatchStep::done;
 }
 
 Result<BatchStep> Batch::redo(const raft::Entry& entry, EffectRecord record) {

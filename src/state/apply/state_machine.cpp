@@ -35,7 +35,7 @@ bool can_run_again(const Error& error) {
 
 StateMachine::StateMachine(const Commands& commands, std::shared_ptr<const ProgramNotes> notes, const LogSink& log_sink,
                            Feed& feed)
-    : commands_(commands), log_sink_(log_sink), feed_(feed), voter_shapes_(std::move(notes), log_sink) {}
+    : commands_(commands), log_sink_(log_sink), feed_(feed), voter_shapes_(commands, std::move(notes), log_sink) {}
 
 void StateMachine::use(Applied applied, Sessions sessions) {
   FLOTILLA_ASSERT(applied.index >= published_.index);
@@ -255,6 +255,7 @@ std::optional<std::vector<Outcome>> StateMachine::remembered(std::uint64_t sessi
   outcomes.reserve(open->results.size());
   for (const StoredResult& stored : open->results) {
     outcomes.push_back({{session, stored.sequence}, published_.index, published_.term, stored.result()});
+    voter_shapes_.signatures().restore({}, outcomes.back().result, sessions_.signatures());
   }
   return outcomes;
 }

@@ -14,7 +14,6 @@
 #include "engine/lmdb/page.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "state/copies/stored_tree.hpp"
-#include "state/rows/caveats.hpp"
 #include "state/rows/checksums.hpp"
 #include "state/rows/requests.hpp"
 #include "state/rows/rows.hpp"
@@ -33,7 +32,7 @@ bool is_sound_row(std::string_view key, std::string_view value) {
   if (key.starts_with(table_prefix)) return decode_table(value).has_value();
   if (key.starts_with(named_prefix)) return key.size() > named_key(0, {}).size() && decode_request(value);
   if (key == request_index_key) return RequestIndex::Head::decode(value).has_value();
-  if (key.starts_with(caveat_prefix)) return is_sound_caveat(key, value);
+  if (key.starts_with(signature_prefix)) return decode_signature_row(value).has_value();
   if (key.starts_with(timer_prefix)) return is_sound_timer(key, value);
   if (key.starts_with(schema_prefix)) return decode_stored_table(value).has_value();
   return true;

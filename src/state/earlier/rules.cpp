@@ -60,6 +60,8 @@ EntryRules rules_of(const raft::Entry& entry, const CommandPayload& call, const 
                    .passes_failed_commits = false,
                    .limits_reads = false,
                    .suspends_commands = false,
+                   .pads_timers = false,
+                   .awaits_widening = false,
                    .adaptive_number = 4'001};
   // Release 1.3 followed its new rules only once all voters had started with it, and it was the first to record a build.
   if (voters.builds().empty() || voters.builds().size() != voters.size()) rules = as_in_1_2(rules);

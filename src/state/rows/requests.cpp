@@ -116,13 +116,6 @@ int Requests::locate(const Rows& rows, std::string_view id, std::uint64_t time, 
   return MDB_NOTFOUND;
 }
 
-int Requests::entry_of(const Rows& rows, std::string_view id, std::uint64_t time, Index& entry) {
-  StoredRow row;
-  const int code = locate(rows, id, time, row);
-  if (code == 0) entry = decode_request(row.value()).value_or(Request()).index;
-  return code;
-}
-
 Result<std::optional<Result<Bytes>>> Requests::find(const Rows& rows, const CommandPayload& command, std::uint64_t time,
                                                     const EntryRules& rules) {
   FLOTILLA_ASSERT(!command.request.id.empty());

@@ -62,8 +62,6 @@ class Requests {
             const Result<Bytes>& result, bool replicated_text);
   /// Stores a request in place of any other with this id. Returns LMDB's code.
   int put(const Rows& rows, std::string_view id, const Request& request, std::uint64_t time);
-  /// Finds the entry that ran a request. Returns LMDB's code: MDB_NOTFOUND if the request is forgotten.
-  int entry_of(const Rows& rows, std::string_view id, std::uint64_t time, Index& entry);
   /// Creates the index, unless it exists. Without this, the first request creates one whose seed is 0. Returns LMDB's code.
   int create_index(const Rows& rows, const RequestIndex::Head& head);
   /// Where put() records what it stores; nullptr: nowhere.

@@ -59,12 +59,12 @@ std::string request_chunk_key(std::uint64_t last_hash) {
 }
 
 bool is_request_row(std::string_view key) {
-  constexpr std::array prefixes{named_prefix, request_log_prefix, request_chunk_prefix, caveat_prefix};
+  constexpr std::array prefixes{named_prefix, request_log_prefix, request_chunk_prefix};
   return std::ranges::any_of(prefixes, [key](std::string_view prefix) { return key.starts_with(prefix); });
 }
 
-std::string caveat_key(Index index) {
-  return id_key(caveat_prefix, index.value);
+std::string signature_key(std::uint64_t id) {
+  return id_key(signature_prefix, id);
 }
 
 std::string timer_key(std::uint64_t due, Index index, std::uint64_t number) {

@@ -38,7 +38,7 @@ inline constexpr std::string_view node_prefix = "node/";
 inline constexpr std::string_view named_prefix = "named/";
 inline constexpr std::string_view request_log_prefix = "named log/";
 inline constexpr std::string_view request_chunk_prefix = "named chunk/";
-inline constexpr std::string_view caveat_prefix = "caveat/";
+inline constexpr std::string_view signature_prefix = "signature/";
 inline constexpr std::string_view timer_prefix = "timer/";
 inline constexpr std::string_view failed_timer_prefix = "failed/";
 inline constexpr std::string_view failed_timers_revision_key = "failed revision";
@@ -54,7 +54,7 @@ std::string request_log_key(std::uint64_t merges, std::uint64_t number);
 std::string request_chunk_key(std::uint64_t last_hash);
 /// Whether this is one of the rows that there are for each request.
 bool is_request_row(std::string_view key);
-std::string caveat_key(Index index);
+std::string signature_key(std::uint64_t id);
 /// These keys sort in the order in which timers are due. `number` distinguishes the timers that one entry began.
 std::string timer_key(std::uint64_t due, Index index, std::uint64_t number);
 /// The id in the key of a session or node row; nullopt if `key` is not such a key.

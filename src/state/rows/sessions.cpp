@@ -7,6 +7,8 @@
 #include "base/assert.hpp"
 #include "base/codec.hpp"
 #include "base/error_codec.hpp"
+#include "commands/command_label.hpp"
+#include "state/values/programs.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -111,6 +113,13 @@ std::optional<Session> decode_session_row(std::string_view bytes) {
   return session;
 }
 
+std::optional<RecordedSignature> decode_signature_row(std::string_view bytes) {
+  Decoder in(bytes);
+  RecordedSignature recorded{static_cast<FunctionKind>(in.u8()), std::string(in.bytes()),
+                             TypeSignature(std::string(in.bytes()))};
+  return in.done() && recorded.kind <= FunctionKind::query ? std::optional(std::move(recorded)) : std::nullopt;
+}
+
 bool Sessions::load(const Rows& rows, int& code, bool& is_intact) {
   bool whole = true;
   code = rows.each_stored(session_prefix, session_prefix, [&](const StoredRow& row) {
@@ -129,6 +138,14 @@ bool Sessions::load(const Rows& rows, int& code, bool& is_intact) {
     if (whole) set_node(*id, node);
     return whole;
   });
+  if (code != 0 || !whole) return whole;
+  RecordedSignatures signatures;
+  code = rows.each(signature_prefix, [&](std::string_view /*key*/, std::string_view value) {
+    const auto recorded = decode_signature_row(value);
+    if (recorded) signatures.emplace(recorded->id(), *recorded);
+    return whole = recorded.has_value();
+  });
+  signatures_ = std::make_shared<const RecordedSignatures>(std::move(signatures));
   return whole;
 }
 
@@ -181,7 +198,23 @@ Result<Bytes> Sessions::open(const SessionPayload& payload) {
   set_node(payload.node_id.value, MemberRow{payload.incarnation, payload.session, payload.commands, payload.shapes});
   changed_.insert(payload.session);
   changed_nodes_.insert(payload.node_id.value);
+  record_signatures(payload.shapes);
   return Bytes();
+}
+
+void Sessions::record_signatures(const Shapes& shapes) {
+  RecordedSignatures added;
+  const auto add = [&](FunctionKind kind, std::string_view name, const std::string& text) {
+    const RecordedSignature recorded{kind, std::string(name), TypeSignature(text)};
+    if (!signatures_->contains(recorded.id())) added.emplace(recorded.id(), recorded);
+  };
+  const ProgramSignatures program = signatures_in(shapes);
+  for (const auto& [label, text] : program.commands) add(FunctionKind::command, parse_label(label).name, text);
+  for (const auto& [name, text] : program.queries) add(FunctionKind::query, name, text);
+  if (added.empty()) return;
+  for (const auto& [id, recorded] : added) new_signatures_.insert(id);
+  added.insert(signatures_->begin(), signatures_->end());
+  signatures_ = std::make_shared<const RecordedSignatures>(std::move(added));
 }
 
 void Sessions::end_removed(const raft::Configuration& before, const raft::Configuration& after) {
@@ -197,6 +230,7 @@ void Sessions::end_removed(const raft::Configuration& before, const raft::Config
 
 Nodes Sessions::nodes() const {
   Nodes known;
+  known.signatures = signatures_;
   for (const auto& [id, newest] : nodes_) {
     if (newest == MemberRow::removed()) {
       known.removed.insert(NodeId{id});
@@ -275,6 +309,12 @@ int Sessions::write(const Rows& rows) const {
     const int code = rows.put(node_key(NodeId{id}), encode(nodes_.at(id)));
     if (code != 0) return code;
   }
+  for (const std::uint64_t id : new_signatures_) {
+    const RecordedSignature& recorded = signatures_->at(id);
+    std::string row;
+    Encoder(row).u8(static_cast<std::uint8_t>(recorded.kind)).bytes(recorded.name).bytes(recorded.signature.text);
+    if (const int code = rows.put(signature_key(id), row); code != 0) return code;
+  }
   return 0;
 }
 
@@ -307,6 +347,11 @@ bool Sessions::roll_back(const Rows& rows, int& code) {
     const auto node = decode_node(bytes);
     if (!node) return false;
     set_node(id, node);
+  }
+  if (!new_signatures_.empty()) {
+    RecordedSignatures kept = *signatures_;
+    for (const std::uint64_t id : new_signatures_) kept.erase(id);
+    signatures_ = std::make_shared<const RecordedSignatures>(std::move(kept));
   }
   code = 0;
   committed();

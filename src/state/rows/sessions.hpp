@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/queue.hpp"
+#include "commands/signatures.hpp"
 #include "flotilla/error.hpp"
 #include "raft/configuration.hpp"
 #include "state/rows/rows.hpp"
@@ -55,6 +56,7 @@ struct Session {
 
 std::string encode(const Session& session);
 std::optional<Session> decode_session_row(std::string_view bytes);
+std::optional<RecordedSignature> decode_signature_row(std::string_view bytes);
 
 /// One run of a member, from its start to its end.
 struct Run {
@@ -72,6 +74,7 @@ struct Nodes {
   std::shared_ptr<const VersionsInUse> versions;        ///< see Applied
   std::map<NodeId, Shapes> shapes = {};                 ///< for the same members as `commands`
   std::shared_ptr<const Decided> decided = nullptr;     ///< see Applied
+  std::shared_ptr<const RecordedSignatures> signatures = nullptr;  ///< see Sessions::signatures()
 };
 
 class Sessions {
@@ -92,6 +95,8 @@ class Sessions {
   Nodes nodes() const;
   /// nullptr if the member has never registered a session.
   const Shapes* shapes_of(NodeId member) const;
+  /// The signatures of all programs that members have ever registered. Results and clients outlive their programs.
+  const RecordedSignatures& signatures() const { return *signatures_; }
   /// Another pointer after each change of nodes(), even of one that is not committed.
   const std::shared_ptr<const void>& nodes_version() const noexcept { return nodes_version_; }
   /// Whether the running batch has changed nodes().
@@ -115,7 +120,7 @@ class Sessions {
   /// Roughly how many bytes write() writes.
   std::size_t changed_bytes() const;
   /// To be called after the batch was committed.
-  void committed() { changed_.clear(), changed_nodes_.clear(); }
+  void committed() { changed_.clear(), changed_nodes_.clear(), new_signatures_.clear(); }
   /// To be called after the batch was aborted, with another transaction. Reads again what the batch has changed. The
   /// result and `code` are those of load().
   bool roll_back(const Rows& rows, int& code);
@@ -127,15 +132,18 @@ class Sessions {
 
  private:
   void end(std::uint64_t session);
+  void record_signatures(const Shapes& shapes);
   void set_node(std::uint64_t id, std::optional<MemberRow> row);
   Session* find(std::uint64_t session);
 
   std::unordered_map<std::uint64_t, Session> sessions_;
   std::unordered_map<std::uint64_t, MemberRow> nodes_;
   std::shared_ptr<const void> nodes_version_ = std::make_shared<const bool>();
+  std::shared_ptr<const RecordedSignatures> signatures_ = std::make_shared<const RecordedSignatures>();
   // Ids of changed rows. They are sorted, so that every member writes its rows in the same order.
   std::set<std::uint64_t> changed_;
   std::set<std::uint64_t> changed_nodes_;
+  std::set<std::uint64_t> new_signatures_;
 };
 
 }  // namespace flotilla::state

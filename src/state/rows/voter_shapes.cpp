@@ -11,10 +11,10 @@
 
 namespace flotilla::state {
 
-void VoterShapes::update(const Commands& own, const Sessions& sessions, const Applied& applied) {
+void VoterShapes::update(const Sessions& sessions, const Applied& applied) {
   if (nodes_version_ == sessions.nodes_version() && configuration_index_ == applied.configuration_index) return;
   std::map<std::string, std::map<std::string_view, NodeId>> recorded;
-  const Shapes own_shapes = shapes_of(own);
+  const Shapes own_shapes = shapes_of(program_);
   std::vector<const Shapes*> voters;
   for (const NodeId id : applied.configuration.ids()) {
     const Shapes* const shapes = applied.configuration.is_voter(id) ? sessions.shapes_of(id) : nullptr;
@@ -27,7 +27,9 @@ void VoterShapes::update(const Commands& own, const Sessions& sessions, const Ap
   recorded.erase(std::string(RunNotes::label));
   recorded.erase(std::string(verified_label));
   recorded.erase(std::string(definitions_label));
+  recorded.erase(std::string(signatures_label));
   programs_ = Programs(voters, own_notes_);
+  signatures_.update(sessions, applied, programs_);
   recorded.erase(std::string(constraint_notes_label));
   warn_of_platforms();
   warn_of_interpreters(voters);
@@ -68,7 +70,8 @@ void VoterShapes::warn_of_interpreters(const std::vector<const Shapes*>& voters)
            fmt::join(interpreters, " and "));
 }
 
-Result<std::optional<Error>> VoterShapes::refuse(const CommandPayload& call, unsigned version, Index entry) const {
+Result<std::optional<Error>> VoterShapes::refuse(const CommandPayload& call, unsigned version, Index entry,
+                                                 const EntryRules& rules) const {
   if (const auto* const dispute = programs_.own_dispute(call.name); dispute != nullptr && dispute->misreads) {
     return fail(Errc::unknown_command,
                 fmt::format("this program would misread entry {} of the log, because {}", entry.value, dispute->why));
@@ -77,10 +80,14 @@ Result<std::optional<Error>> VoterShapes::refuse(const CommandPayload& call, uns
   const auto at = differing_.find(command_label(call.name, version));
   if (at == differing_.end()) return std::nullopt;
   const auto& [own, voters] = at->second;
-  const auto accepts = [&](const auto& voter) { return voter.second.check(call.args).has_value(); };
+  const auto fits = [&](const Shape& shape) {
+    return (rules.pads_timers && call.request.is_timer() ? shape.check_timer(call.args) : shape.check(call.args))
+        .has_value();
+  };
+  const auto accepts = [&](const auto& voter) { return fits(voter.second); };
   const auto refusing = std::ranges::find_if_not(voters, accepts);
   if (refusing == voters.end()) {
-    if (!own || own->check(call.args)) return std::nullopt;
+    if (!own || fits(*own)) return std::nullopt;
     return fail(Errc::unknown_command,
                 fmt::format("entry {} of the log runs the command '{}' with arguments that this program cannot decode, "
                             "because it declares other parameters",

@@ -7,6 +7,7 @@
 
 #include "base/assert.hpp"
 #include "encoding/text.hpp"
+#include "flotilla/model/feature.hpp"
 #include "flotilla/selection.hpp"
 #include "state/rows/timers.hpp"
 #include "state/txn/database.hpp"
@@ -500,6 +501,11 @@ std::uint64_t WriteTxn::random() {
 
 std::string_view WriteTxn::caller() const {
   return running().caller();
+}
+
+bool WriteTxn::has(const model::Feature& feature) const {
+  // A feature can be switched without a write, so a call that waits must run again from time to time.
+  return value_or_throw(running_beyond_tables().has_feature(feature.name()));
 }
 
 Index WriteTxn::index() const {

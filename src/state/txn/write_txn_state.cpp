@@ -205,24 +205,35 @@ void WriteTxnState::refuse_entry(std::string why) {
   throw StopMember(findings_.refusal);
 }
 
-Result<void> WriteTxnState::check_parameters(std::string_view command) {
-  if (program_.voters == nullptr) return {};
-  if (const auto* const dispute = rules_.is_strict ? program_.voters->dispute(command) : nullptr) {
-    came_too_early();
-    return misused(Errc::command_failed,
-                   fmt::format("a timer was not started, because between the voters' programs, {}. "
-                               "Call it again when all voters run the same program",
-                               dispute->why));
-  }
-  if (const auto* const dispute = program_.voters->own_dispute(command))
-    refuse_entry("starts a timer, but in this program, " + dispute->why);
-  return {};
+Result<bool> WriteTxnState::has_feature(std::string_view name) {
+  if (program_.features_on->contains(name)) return true;
+  if (program_.voters->own().feature(name) != nullptr) return false;
+  return misused(Errc::invalid_argument,
+                 fmt::format("the feature '{}' is not registered: pass it to Commands::add()", name));
+}
+
+Result<std::optional<std::vector<Bytes>>> WriteTxnState::common_arguments(std::string_view command,
+                                                                          std::span<const std::string_view> args) {
+  if (program_.voters == nullptr) return std::nullopt;
+  const auto* const dispute = rules_.is_strict ? program_.voters->dispute(command) : nullptr;
+  const auto* const own_dispute = program_.voters->own_dispute(command);
+  if (dispute == nullptr && own_dispute == nullptr) return std::nullopt;
+  auto common = rules_.pads_timers ? program_.signatures->for_timer(command, args) : std::nullopt;
+  if (common && *common) return std::move(**common);
+  if (dispute == nullptr) refuse_entry("starts a timer, but in this program, " + own_dispute->why);
+  came_too_early();
+  return misused(Errc::command_failed, fmt::format("a timer was not started, because between the voters' programs, {}. "
+                                                   "Call it again when all voters run the same program",
+                                                   dispute->why));
 }
 
 Result<Bytes> WriteTxnState::schedule(std::uint64_t due, std::string_view command,
                                       std::span<const std::string_view> args) {
   if (fault_) return fail(*fault_);
-  if (auto same = check_parameters(command); !same) return fail(same.error());
+  const auto common = common_arguments(command, args);
+  if (!common) return fail(common.error());
+  std::vector<std::string_view> views;
+  if (*common) args = views = {(*common)->begin(), (*common)->end()};
   const std::string content = state::encode_content(command, args);
   count_write(content.size());
   const auto refuse = [this](std::string_view rule, std::size_t most, std::string_view unit, std::size_t found) {

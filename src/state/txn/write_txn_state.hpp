@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -26,6 +27,7 @@
 #include "state/access/permissions.hpp"
 #include "state/rows/checksums.hpp"
 #include "state/rows/failed_timers.hpp"
+#include "state/rows/voter_signatures.hpp"
 #include "state/txn/environment.hpp"
 #include "state/txn/kept_views.hpp"
 #include "state/txn/txn_state.hpp"
@@ -67,6 +69,8 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
     const Commands* commands = nullptr;
     const LogSink* log_sink = nullptr;
     const state::Programs* voters = nullptr;
+    const state::VoterSignatures* signatures = nullptr;
+    const std::set<std::string, std::less<>>* features_on = nullptr;
   };
   void serve(const Program& program) noexcept { program_ = program; }
   const Program& program() const noexcept { return program_; }
@@ -83,16 +87,27 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   /// Replaces the rules of the running command, before it has done anything.
   void follow(const state::EntryRules& rules) noexcept;
 
+  /// See WriteTxn::has().
+  Result<bool> has_feature(std::string_view name);
+
+  struct UnknownFieldUse {
+    bool has_removed_value = false;  ///< with its row
+    bool has_added_default = false;  ///< in a new row
+  };
   /// What the running command has found out about the schema and the programs.
   struct Findings {
     bool is_early = false;
     std::string refusal;
     std::string caveat;
-    std::string cut_table;  ///< the table of the caveat
+    /// The fields that the caller's program lacks in the arguments. Their defaults must not replace a stored value.
+    std::span<const encoding::UnknownField> unknown_fields;
+    /// What the command has done with such a field, by its table and its name.
+    std::map<std::pair<std::string, std::string>, UnknownFieldUse> unknown_field_uses;
     state::TableParts spoiled;
     std::shared_ptr<state::DeferredCheck> deferred_check;
   };
   const Findings& findings() const noexcept { return findings_; }
+  Findings& findings() noexcept { return findings_; }
   std::shared_ptr<state::DeferredCheck>& deferred_check() noexcept { return findings_.deferred_check; }
   /// Notes that the command has met something which a migration or the end of an upgrade will change.
   void came_too_early() noexcept { findings_.is_early = true; }
@@ -100,10 +115,7 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   /// `why` continues a sentence about the entry.
   [[noreturn]] void refuse_entry(std::string why);
   /// If the command succeeds, a caller on this member gets already_applied with this text instead of its result.
-  void set_caveat(std::string text, std::string_view table = {}) {
-    findings_.caveat = std::move(text);
-    findings_.cut_table = table;
-  }
+  void set_caveat(std::string text) { findings_.caveat = std::move(text); }
   /// Takes an index out of use if the command succeeds. Until its end, its open tables refer to the present schema.
   void retire_later(std::string_view table, std::string_view index) { findings_.spoiled.emplace(table, index); }
   /// To be called after a command that has succeeded.
@@ -202,8 +214,9 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   /// Whether the caller lets the running command use this table.
   Result<void> permit(model::Permission::Kind use, std::string_view table) const;
   state::Catalog& staged();
-  /// Fails if the members would not all encode the arguments of a timer in the same way.
-  Result<void> check_parameters(std::string_view command);
+  /// Fails if the members would not all store the arguments of a timer in the same way. Returns them if they need converting for that.
+  Result<std::optional<std::vector<Bytes>>> common_arguments(std::string_view command,
+                                                             std::span<const std::string_view> args);
   /// Returns the handle of a table that cannot be used: each write to it fails.
   unsigned refuse(const Error& why);
   /// For error messages. Takes time in proportion to the number of tables.

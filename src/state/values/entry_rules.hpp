@@ -48,6 +48,8 @@ struct EntryRules {
   bool passes_failed_commits = true;  ///< a rerun of a transaction goes on where an earlier one has failed
   bool limits_reads = true;           ///< see ReadBudget
   bool suspends_commands = true;
+  bool pads_timers = true;      ///< the arguments of a timer get the defaults of fields that were appended since
+  bool awaits_widening = true;  ///< no row is stored while only some voters have a wider number in it
 
   /// A number of rows per second that stands for an adaptive pace. New entries have StepDetails::is_adaptive instead.
   std::optional<std::uint32_t> adaptive_number = {};

@@ -17,7 +17,7 @@ using TableParts = std::set<std::pair<std::string, std::string>>;
 
 // The fields of these structures are stored in this order.
 
-/// A number that a command has cut off, because a voter with an older program did so.
+/// A number that a command has cut off, because a voter with an older program did so. Only entries of earlier releases log one.
 struct Truncation {
   std::string table;
   std::string layout;  ///< in which the row was stored

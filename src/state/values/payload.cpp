@@ -48,6 +48,23 @@ std::optional<std::uint64_t> take_secret(std::string_view& body) {
   return secret;
 }
 
+/// Wraps a call in the same way. So a repeated request may reach a member that needs no signature for it.
+constexpr std::string_view signature_name = "caller types@2";
+
+std::size_t signature_head_bytes(const CallerName& caller) {
+  return caller.signature.empty() ? 0 : (4 * length_bytes) + signature_name.size() + caller.signature.size();
+}
+
+std::string_view take_signature(std::string_view& body) {
+  Decoder in(body);
+  if (in.bytes() != signature_name) return {};
+  const bool has_both = in.u32() == 2;
+  const std::string_view signature = in.bytes();
+  body = in.bytes();
+  if (!has_both || !in.done() || signature.empty()) body = {};
+  return signature;
+}
+
 /// Writes the name and the arguments.
 template <class Out>
 void append_content(BasicEncoder<Out>& encoder, std::string_view name, std::span<const std::string_view> args,
@@ -76,7 +93,8 @@ bool decode_caller(std::string_view bytes, CallerName& caller) {
 
 std::size_t encoded_command_bytes(std::string_view name, std::span<const std::string_view> args,
                                   const RequestName& request, const CallerName& caller) {
-  std::size_t bytes = command_header_bytes + name.size() + (caller.secret ? secret_head_bytes : 0);
+  std::size_t bytes =
+      command_header_bytes + name.size() + (caller.secret ? secret_head_bytes : 0) + signature_head_bytes(caller);
   if (!caller.name.empty())
     bytes += envelope_name.size() + envelope_args * length_bytes + caller_head_bytes + caller.name.size();
   for (const std::string_view arg : args) bytes += length_bytes + arg.size();
@@ -94,7 +112,10 @@ SharedBytes encode_command(const CallId& call, std::uint64_t acknowledged_below,
     Memory out(to);
     BasicEncoder encoder(out);
     encoder.u64(call.session).u64(call.sequence).u64(acknowledged_below);
-    if (caller.secret) encode_secret(encoder, *caller.secret, bytes - call_header_bytes - secret_head_bytes);
+    const std::size_t body_bytes = bytes - call_header_bytes - signature_head_bytes(caller);
+    if (!caller.signature.empty())
+      encoder.bytes(signature_name).u32(2).bytes(caller.signature).u32(static_cast<std::uint32_t>(body_bytes));
+    if (caller.secret) encode_secret(encoder, *caller.secret, body_bytes - secret_head_bytes);
     append_content(encoder, name, args, caller);
     if (!request.id.empty()) encoder.bytes(request.id).u64(request.memory);
     if (!request.id.empty() && request.until != 0) encoder.u64(request.until);
@@ -122,7 +143,8 @@ bool decode_command(std::string_view payload, CommandPayload& command) {
   command.acknowledged_below = header.u64();
   std::string_view body = body_of(payload);
   command.has_strict_wrapper = body.size() != header.remaining();
-  command.caller = {.secret = take_secret(body)};
+  const std::string_view signature = take_signature(body);
+  command.caller = {.secret = take_secret(body), .signature = signature};
   Decoder in(body);
   command.name = in.bytes();
   std::size_t count = in.u32();
@@ -158,6 +180,7 @@ std::optional<CommandPayload> decode_command(std::string_view payload) {
 
 std::string_view command_name(std::string_view payload) {
   std::string_view body = body_of(payload);
+  take_signature(body);
   take_secret(body);
   Decoder in(body);
   const std::string_view name = in.bytes();

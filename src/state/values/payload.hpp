@@ -38,7 +38,7 @@ struct RequestName {
 };
 inline constexpr std::size_t request_id_bytes_max = 255;
 
-/// The named token with which a command was called.
+/// The named token with which a command was called, and the caller's types.
 struct CallerName {
   std::string_view name = {};  ///< empty: there is none
   std::uint64_t id = 0;        ///< see StoredToken::id
@@ -46,6 +46,9 @@ struct CallerName {
   bool is_confined = false;
   /// See TokenSecret::id(). Only calls of earlier releases may lack it.
   std::optional<std::uint64_t> secret = {};
+  /// The signature that the arguments have, if they are not in the types of the member that has made the call. A caller without a
+  /// token may have one too.
+  std::string_view signature = {};
 };
 /// A command with a caller travels as the arguments of this one. No program can register such a name.
 inline constexpr std::string_view envelope_name = "named tokens@2";

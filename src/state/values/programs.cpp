@@ -8,7 +8,9 @@
 
 #include "commands/command_label.hpp"
 #include "commands/declarations.hpp"
-#include "encoding/type_writer.hpp"
+#include "commands/interface.hpp"
+#include "encoding/call_mapping.hpp"
+#include "encoding/signature.hpp"
 #include "flotilla/detail/type_info.hpp"
 #include "flotilla/encoding.hpp"
 #include "state/values/run_notes.hpp"
@@ -54,15 +56,23 @@ void note_table(const detail::TableDeclaration& table, ProgramNotes& notes) {
   }
 }
 
-/// Returns the parameters as the meaning of a tuple. Its parts have names if the command declares them.
-std::string parameters_text(const CommandTypes& types) {
-  std::vector<std::string> parts = types.parameter_meanings;
-  for (std::size_t at = 0; at < parts.size() && at < types.parameter_names.size(); ++at) {
-    detail::TypeWriter name(false);
-    name.field(types.parameter_names[at]);
-    parts[at].insert(0, name.take());
+Features features_of(const Commands& commands) {
+  const auto& needs = detail::Declarations::of(commands).needs;
+  Features features;
+  for (const auto& [name, versions] : commands.all()) {
+    if (!is_feature_command(name)) continue;
+    FeatureNotes& feature = features[name.substr(feature_prefix.size())];
+    feature.has_old_branches = versions.contains(feature_off);
+    if (const auto own = needs.find(name); own != needs.end()) feature.needs = own->second.at(feature_on);
   }
-  return fmt::format("tuple({})", fmt::join(parts, ","));
+  return features;
+}
+
+bool converts_between(const ProgramNotes& one, const ProgramNotes& other, const std::string& command) {
+  const encoding::CallMapping calls(encoding::function_signature(one.parameters.at(command), {}),
+                                    encoding::function_signature(other.parameters.at(command), {}), {},
+                                    {.is_between_members = true});
+  return !calls.of_arguments().conflict && !calls.of_arguments().has_moves;
 }
 
 std::optional<Programs::Dispute> dispute_between(const ProgramNotes& before, const ProgramNotes& now,
@@ -74,21 +84,30 @@ std::optional<Programs::Dispute> dispute_between(const ProgramNotes& before, con
 
 }  // namespace
 
+void add_signatures(Shapes& shapes, const Commands& program) {
+  const ProgramSignatures all = ProgramSignatures::of(program);
+  if ((!all.commands.empty() || !all.queries.empty()) && shapes.size() < Commands::commands_max)
+    shapes.emplace(signatures_label, encode_value(all));
+}
+
+ProgramSignatures signatures_in(const Shapes& shapes) {
+  const auto at = shapes.find(signatures_label);
+  ProgramSignatures all;
+  return at != shapes.end() && decode_value(at->second, all) ? all : ProgramSignatures();
+}
+
 ProgramNotes ProgramNotes::of(const Commands& commands) {
   const detail::Declarations& program = detail::Declarations::of(commands);
   ProgramNotes notes{this_platform(), fingerprint_of(program)};
-  detail::NameEdits edits = program.name_edits;
-  for (const auto& [name, table] : program.tables) {
-    note_table(*table, notes);
-    edits.insert(table->name_edits.begin(), table->name_edits.end());
-  }
-  if (!edits.empty()) notes.name_edits = std::move(edits);
+  for (const auto& [name, table] : program.tables) note_table(*table, notes);
+  if (detail::NameEdits edits = all_name_edits(program); !edits.empty()) notes.name_edits = std::move(edits);
+  if (Features features = features_of(commands); !features.empty()) notes.features = std::move(features);
   notes.meanings.sequences = sequences_of(program);
   for (const auto& [name, versions] : commands.all()) {
     // An application may have filled in CommandTypes itself, without meanings.
     const std::optional<CommandTypes>& types = versions.rbegin()->second.types;
     if (types && types->parameter_meanings.size() == types->parameters.size())
-      notes.parameters[name] = parameters_text(*types);
+      notes.parameters[name] = encoding::parameters_text(types->parameter_meanings, types->parameter_names);
   }
   return notes;
 }
@@ -101,13 +120,19 @@ std::optional<ProgramNotes> ProgramNotes::in(const Shapes& shapes) {
 }
 
 void ProgramNotes::add_to(Shapes& shapes) const {
-  const bool has_types = !parameters.empty() || meanings != Meanings();
+  const bool has_types = !parameters.empty() || meanings != Meanings() || features;
   if (has_types && shapes.size() < Commands::commands_max) shapes.emplace(notes_label, encode_value(*this));
 }
 
 bool ProgramNotes::has_layout(std::string_view table, std::string_view layout) const {
   const auto at = meanings.tables.find(table);
   return at != meanings.tables.end() && at->second.rows.contains(layout);
+}
+
+const FeatureNotes* ProgramNotes::feature(std::string_view name) const {
+  if (!features) return nullptr;
+  const auto at = features->find(name);
+  return at == features->end() ? nullptr : &at->second;
 }
 
 encoding::MeaningChange compare_parameters(const ProgramNotes& before, const ProgramNotes& now,
@@ -124,6 +149,7 @@ Programs::Programs(const std::vector<const Shapes*>& members, std::shared_ptr<co
   if (own) own_ = std::move(own);
   for (const Shapes* shapes : members) {
     if (const auto run = RunNotes::in(*shapes)) builds_.push_back(run->build);
+    have_signatures_ = have_signatures_ && shapes->contains(signatures_label);
     std::optional<ProgramNotes> notes = ProgramNotes::in(*shapes);
     if (!notes) {
       const auto tables = shapes->find(schema_command);
@@ -136,6 +162,20 @@ Programs::Programs(const std::vector<const Shapes*>& members, std::shared_ptr<co
   }
   compare_members();
   compare_own();
+  collect_features();
+}
+
+void Programs::collect_features() {
+  if (size_ == 0) common_features_ = own_->features.value_or(Features());  // a testing::Scratch has no members
+  if (!are_all_known_) return;
+  common_features_ = known_.front().features.value_or(Features());
+  for (const ProgramNotes& member : known_) {
+    std::erase_if(common_features_, [&](const auto& one) { return member.feature(one.first) == nullptr; });
+    for (auto& [name, feature] : common_features_) {
+      const std::vector<model::Needs>& needs = member.feature(name)->needs;
+      if (needs != feature.needs) feature.needs.insert(feature.needs.end(), needs.begin(), needs.end());
+    }
+  }
 }
 
 void Programs::compare_members() {
@@ -144,12 +184,24 @@ void Programs::compare_members() {
       if (!layout.starts_with(retyping_prefix) && !all_have_layout(table, layout))
         disputed_layouts_.emplace(table, layout);
     }
-    for (const ProgramNotes& other : known_) {
-      for (const auto& [command, text] : one.parameters) {
-        const auto found = dispute_between(one, other, command);
-        if (found && !disputes_[command].misreads) disputes_[command] = *found;
-      }
-    }
+    for (const ProgramNotes& other : known_) compare_pair(one, other);
+  }
+}
+
+void Programs::compare_pair(const ProgramNotes& one, const ProgramNotes& other) {
+  for (const auto& [table, layout] : one.widening) {
+    // The name of a layout that stands for a wider key begins with a zero byte. Tables refuse a key that does not fit.
+    if (!layout.starts_with('\0') && other.meanings.tables.contains(table) && !other.has_layout(table, layout))
+      disputed_widths_.emplace(table, layout);
+  }
+  for (const auto& [command, text] : one.parameters) {
+    auto found = dispute_between(one, other, command);
+    if (!found) continue;
+    found->converts = have_signatures_ && converts_between(one, other, command);
+    const auto at = disputes_.try_emplace(command, *found).first;
+    found->converts = found->converts && at->second.converts;
+    if (!at->second.misreads) at->second = *found;
+    at->second.converts = found->converts;
   }
 }
 

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "commands/signatures.hpp"
 #include "encoding/meaning.hpp"
 #include "flotilla/command.hpp"
 #include "flotilla/detail/declaration.hpp"
@@ -27,6 +28,22 @@ inline constexpr std::string_view verified_label = "verified@0";
 /// The label of a shape with the definitions of a table file's parts (compatibility/definitions.hpp).
 inline constexpr std::string_view definitions_label = "definitions@0";
 
+/// The label of a shape with the ProgramSignatures.
+inline constexpr std::string_view signatures_label = "signatures@0";
+void add_signatures(Shapes& shapes, const Commands& program);
+/// The result is empty if the member has recorded none.
+ProgramSignatures signatures_in(const Shapes& shapes);
+
+/// How a program registers a feature. The fields are in the log, in this order.
+struct FeatureNotes {
+  bool has_old_branches = true;
+  std::vector<model::Needs> needs = {};
+
+  friend bool operator==(const FeatureNotes&, const FeatureNotes&) = default;
+};
+/// By the name of the feature.
+using Features = std::map<std::string, FeatureNotes, std::less<>>;
+
 /// What a member tells the others about its program. The fields are in the log, in this order.
 struct ProgramNotes {
   std::string platform;     ///< describes the build, because some C++ types differ between platforms
@@ -38,6 +55,7 @@ struct ProgramNotes {
   TableParts widening = {};                                         ///< layouts that make an integer wider
   TableParts losing = {};  ///< lossy layouts that were seen to discard data, at this start or an earlier one
   std::optional<detail::NameEdits> name_edits = {};  ///< which an older program needs, to go back to the old names
+  std::optional<Features> features = {};
 
   /// Returns the notes that follow from the program alone. Program adds those that depend on the data.
   static ProgramNotes of(const Commands& commands);
@@ -45,6 +63,8 @@ struct ProgramNotes {
   static std::optional<ProgramNotes> in(const Shapes& shapes);
   void add_to(Shapes& shapes) const;
   bool has_layout(std::string_view table, std::string_view layout) const;
+  /// Returns nullptr if the program lacks it.
+  const FeatureNotes* feature(std::string_view name) const;
 
   friend bool operator==(const ProgramNotes&, const ProgramNotes&) = default;
 };
@@ -61,6 +81,7 @@ class Programs {
   struct Dispute {
     std::string why;
     bool misreads = false;  ///< otherwise, each can only fail to decode what the other has written
+    bool converts = false;  ///< they differ by added fields, so members convert the arguments of each call
   };
 
   Programs() = default;
@@ -84,6 +105,10 @@ class Programs {
   bool all_drop(std::string_view table, std::string_view index) const;
   /// Returns a layout that loses data of this table, if only some members have it. They would then write different rows.
   const std::string* disputed_layout(std::string_view table) const;
+  /// The tables and layouts that widen a number, and that only some of the members with that table have.
+  const TableParts& disputed_widths() const { return disputed_widths_; }
+  /// The features that all members have. Each has the needs of all of them.
+  const Features& common_features() const { return common_features_; }
 
   const DeclaredConstraints& constraints() const { return constraints_; }
 
@@ -100,19 +125,24 @@ class Programs {
     return at == disputes.end() ? nullptr : &at->second;
   }
   void compare_members();
+  void compare_pair(const ProgramNotes& one, const ProgramNotes& other);
   void compare_own();
+  void collect_features();
 
   std::shared_ptr<const ProgramNotes> own_ = std::make_shared<const ProgramNotes>();
   std::vector<ProgramNotes> known_;
   std::vector<std::uint64_t> builds_;
   std::size_t size_ = 0;
   bool are_all_known_ = false;
+  bool have_signatures_ = true;
   bool has_differing_old_member_ = false;  ///< a member without notes declares other tables
   std::size_t same_as_own_ = 0;            ///< how many of known_ declare the same tables as this member
   DeclaredConstraints constraints_;
   Disputes disputes_;
   Disputes own_disputes_;
   std::map<std::string, std::string, std::less<>> disputed_layouts_;
+  TableParts disputed_widths_;
+  Features common_features_;
 };
 
 }  // namespace flotilla::state

@@ -140,6 +140,13 @@ Result<void> Shape::check(std::span<const std::string_view> args, std::size_t fi
   return {};
 }
 
+Result<void> Shape::check_timer(std::span<const std::string_view> args) const {
+  if (check(args)) return {};
+  Shape lenient = *this;
+  lenient.may_lack_fields_ = true;
+  return lenient.check(args);
+}
+
 std::optional<std::string> Shape::problem_of(std::string_view value) const {
   const Fit fit = read_whole(value, types_[parameters_.at(0)]);
   if (fit) return std::nullopt;
@@ -227,7 +234,8 @@ Shape::Fit Shape::read_list(ValueReader& in, const Type& type) const {
   if (type.kind == '(') {
     if (size > type.parts.size()) return must_be(type);
     const auto is_optional = [this](std::size_t part) { return types_[part].kind == '?'; };
-    if (!std::ranges::all_of(std::span(type.parts).subspan(size), is_optional)) return must_be(type);
+    if (!may_lack_fields_ && !std::ranges::all_of(std::span(type.parts).subspan(size), is_optional))
+      return must_be(type);
   }
   for (std::size_t i = 0; i < size; ++i) {
     Fit fit = read(in, types_[type.parts[type.kind == '(' ? i : 0]]);
@@ -261,7 +269,7 @@ Shape::Fit Shape::read_named(ValueReader& in, const Type& type) const {
   }
   in.leave();
   for (std::size_t i = 0; i < seen.size(); ++i) {
-    if (!seen[i] && types_[type.parts[i]].kind != '?')
+    if (!seen[i] && !may_lack_fields_ && types_[type.parts[i]].kind != '?')
       return misfit(fmt::format("lacks the field {}", quoted_field(type.names[i])));
   }
   return {};

@@ -23,6 +23,8 @@ class Shape {
   /// Returns the error that the typed command would return for arguments that do not fit. `first` is the number
   /// that the error gives to the first argument.
   [[nodiscard]] Result<void> check(std::span<const std::string_view> args, std::size_t first = 1) const;
+  /// Does the same, but lets a structure lack its last fields. A timer gets their defaults when it runs.
+  [[nodiscard]] Result<void> check_timer(std::span<const std::string_view> args) const;
   /// Says what is wrong with a value of the first type, such as "its value at [2] must be text"; nullopt if it fits.
   std::optional<std::string> problem_of(std::string_view value) const;
 
@@ -54,6 +56,7 @@ class Shape {
 
   std::vector<Type> types_;
   std::vector<std::size_t> parameters_;
+  bool may_lack_fields_ = false;
 };
 
 Shapes shapes_of(const Commands& commands);

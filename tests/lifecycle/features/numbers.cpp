@@ -38,14 +38,11 @@ class Accounts final : public TablePart {
     const std::size_t member = world.any_running();
     if (rollout.installed[member] == 0) return;
     world.count("large numbers");
-    const Result<Bytes> result = put(world, member, row_with(fortune));
-    // The old program cuts the number itself. Beside it, the new one must store the same, and tell its caller.
-    if (!result && result.error() == Errc::already_applied)
-      meant[40] = row_with(static_cast<std::int32_t>(fortune)).at(40);
+    static_cast<void>(put(world, member, row_with(fortune)));
   }
 
   bool excuses_write(const Error& error, const Model& rows) const override {
-    return rows == row_with(fortune) && (is_not_ready(error) || (rollout.is_mixed() && error == Errc::already_applied));
+    return rows == row_with(fortune) && is_not_ready(error);
   }
 };
 

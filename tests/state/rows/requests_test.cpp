@@ -159,52 +159,6 @@ TEST_CASE("a request is forgotten at its time in the log, whether or not its row
   CHECK(rig.rows("named/") == 1);
 }
 
-TEST_CASE("the caveat of a request lasts as long as the request, and leaves the digest as it is") {
-  Named rig, plain;
-  std::string caveat = "a number was cut off";
-  rig.set_body([&](WriteTxn& txn) -> Result<Bytes> {
-    flotilla::detail::TableAccess::command_of(txn.table("t"))->set_caveat(caveat);
-    return Bytes("done");
-  });
-  plain.set_body([](WriteTxn& txn) -> Result<Bytes> { return txn.table("t"), Bytes("done"); });
-  for (const char* const id : {"first", "second", "first"}) {
-    CHECK(rig.request(id, "body", {}).error().message() == "the command took effect, but a number was cut off");
-    CHECK(plain.request(id, "body", {}).value() == "done");
-  }
-  CHECK(rig.store().applied().digest == plain.store().applied().digest);
-  CHECK(rig.rows("caveat/") == 2);
-
-  const std::uint64_t begun = rig.time;
-  rig.until = begun + 3 * memory;
-  CHECK(rig.request("second", "body", {}).error() == Errc::already_applied);
-  rig.until = 0;
-  rig.time = begun + 2 * memory;
-  caveat.clear();
-  for (int copy = 0; copy < 2; ++copy) CHECK(rig.request("first", "body", {}).value() == "done");
-  CHECK(rig.rows("caveat/") == 1);
-  CHECK(rig.request("second", "body", {}).error() == Errc::already_applied);
-  rig.time = begun + 3 * memory;
-  REQUIRE(rig.count("third"));
-  CHECK(rig.rows("caveat/") == 0);
-}
-
-TEST_CASE("a retry whose caveat is damaged gets no answer") {
-  Named rig;
-  rig.set_body([](WriteTxn& txn) -> Result<Bytes> {
-    flotilla::detail::TableAccess::command_of(txn.table("t"))->set_caveat("row 17 is wrong");
-    return Bytes();
-  });
-  REQUIRE(rig.request("order", "body", {}).error() == Errc::already_applied);
-  rig.close();
-  std::fstream file(rig.options().directory / "data.mdb", std::ios::in | std::ios::out | std::ios::binary);
-  const std::string bytes(std::istreambuf_iterator<char>(file), {});
-  for (std::size_t at = bytes.find("row 17"); at != std::string::npos; at = bytes.find("row 17", at + 1))
-    file.seekp(static_cast<std::streamoff>(at)) << "row 18";
-  file.close();
-  rig.open();
-  CHECK(rig.apply({rig.entry("order", "body", {})}).error() == Errc::diverged);
-}
-
 TEST_CASE("a copy of a request that expires never runs again, however late it arrives (P4)") {
   Named rig;
   rig.until = rig.time + 5 * memory;
