@@ -78,16 +78,17 @@ class Scratch {
   /// Options, such as entry_bytes_max.
   [[nodiscard]] Result<Bytes> command(std::string_view name, std::initializer_list<std::string_view> args);
   [[nodiscard]] Result<Bytes> command(std::string_view name, std::span<const std::string_view> args);
-  /// Runs a typed command (typed.hpp). Returns what DB::call() would return.
+  /// Runs a typed command (typed.hpp). Returns what DB::call() would return. The Command may be that of an earlier release.
   template <class R, class... P>
   [[nodiscard]] Result<R> call(const Command<R(P...)>& typed, const Passed<P>&... args) {
-    return typed.result(command(typed.name(), typed.arguments(args...)));
+    const CallOf<R> one = typed(args...);
+    return one.result(command_for(one.signature.get(), one.name, one.views()));
   }
   /// Runs a query (model/query.hpp), as DB::query() does.
   template <class R, class... P>
   [[nodiscard]] Result<R> query(const model::Query<R(P...)>& typed, const Passed<P>&... args) const {
     const model::QueryCall<R> call = typed(args...);
-    return call.result(query(call.name, call.args));
+    return call.result(query_for(call.signature.get(), call.name, call.args));
   }
   [[nodiscard]] Result<model::Answer<Bytes>> query(std::string_view name, const std::vector<Bytes>& args) const;
   /// Runs a transaction (model/transactions.hpp), as DB::transact() does. To provoke a conflict, let the function call a command.
@@ -120,6 +121,9 @@ class Scratch {
   class Host;
   std::shared_ptr<detail::TransactionHost> host();
   CallOptions call_options() const;
+  Result<Bytes> command_for(const TypeSignature* caller, std::string_view name, std::span<const std::string_view> args);
+  Result<model::Answer<Bytes>> query_for(const TypeSignature* caller, std::string_view name,
+                                         const std::vector<Bytes>& args) const;
 
   std::unique_ptr<Parts> parts_;
 };

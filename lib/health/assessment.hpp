@@ -91,8 +91,9 @@ inline void name_new(Problems& problems, std::string_view kind, const Address& m
 void add_member_problems(const Assessment& facts, Problems& problems);
 /// Appends the failed steps to `problems`, and returns notes about the others.
 Problems judge_steps(const std::vector<Status::Step>& steps, Problems& problems);
-/// Returns a note for each feature that is off, or whose old branches the program still has.
-Problems judge_features(const std::vector<MemberHealth>& members);
+/// Returns a note for each feature that is off, or whose old branches the program still has. One that is off, although a
+/// program has no such branches, is a problem.
+Problems judge_features(const std::vector<MemberHealth>& members, Problems& problems);
 /// Reports the indexes and rules that do not match their rows. Each member detects that on its own, so this function
 /// looks at all members.
 void judge_indexes(const std::vector<MemberHealth>& members, Problems& problems);

@@ -358,7 +358,7 @@ Health assess_cluster(const std::vector<MemberAnswer>& answers, const Status& be
   health.steps = best.steps;
   health.notes = judge_steps(best.steps, problems);
   name("migration");
-  std::ranges::move(judge_features(health.members), std::back_inserter(health.notes));
+  std::ranges::move(judge_features(health.members, problems), std::back_inserter(health.notes));
   name("feature");
   if (decision) health.notes.push_back(std::move(*decision));
   name("faulty_command");

@@ -28,6 +28,7 @@
 #include "files/file.hpp"
 #include "flotilla/client.hpp"
 #include "flotilla/detail/cause.hpp"
+#include "flotilla/model/function_json.hpp"
 #include "flotilla/model/recorded.hpp"
 #include "net/port/port.hpp"
 #include "net/tcp/socket.hpp"
@@ -652,6 +653,15 @@ std::shared_ptr<client::IssuerRights> client::IssuerRights::of(Client& client) {
 
 Result<model::Functions> model::functions_of(Client& client) {
   return decode<Functions>(ask(detail::ClientAccess::impl_of(client), client::Ask::functions, {}, CallOptions()));
+}
+
+Result<client::EncodedWords> client::encode_words(Client& client, const model::Function& function, bool is_query,
+                                                  const std::vector<std::string>& words) {
+  const auto has_fields = [](const std::string& type) { return type.contains(':'); };
+  if (std::ranges::none_of(function.parameters, has_fields))
+    return model::arguments_from_words(function, words).map([](auto&& args) { return EncodedWords{std::move(args)}; });
+  return flotilla::decode<EncodedWords>(ask(detail::ClientAccess::impl_of(client), Ask::arguments,
+                                            encode_record(Words{is_query, function.name, words}), CallOptions()));
 }
 
 Result<std::vector<std::string>> client::tables_with_duplicates(Client& client) {

@@ -17,6 +17,10 @@ namespace flotilla::client {
 /// Returns the names of the tables with sorted duplicates.
 Result<std::vector<std::string>> tables_with_duplicates(Client& client);
 
+/// Works like model::arguments_from_words(), but the words may leave out fields that an earlier program lacked. Only the member knows those.
+Result<EncodedWords> encode_words(Client& client, const model::Function& function, bool is_query,
+                                  const std::vector<std::string>& words);
+
 /// These send an encoded detail::ConsumerRequest. The member may take `wait` longer than ClientOptions::timeout.
 void ask_about_consumer(Client& client, Bytes request, std::chrono::milliseconds wait, Completion done);
 Result<Bytes> ask_about_consumer(Client& client, Bytes request, std::chrono::milliseconds wait);

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -44,6 +45,7 @@ enum class Ask : std::uint8_t {
   query_in_parts = 21,
   announce_stop = 22,
   with_signature = 23,
+  arguments = 24,
 };
 /// The field of Ask::announce_stop.
 enum class StopIntent : std::uint8_t {
@@ -130,6 +132,33 @@ inline std::pair<Ask, std::string> with_signature(const SharedSignature& signatu
   std::string head;
   encode(SignatureHead{signature->hash, signature->text, ask}, head);
   return {Ask::with_signature, head + body};
+}
+
+/// The field of Ask::arguments: a call as it was typed on a command line.
+struct Words {
+  bool is_query = false;
+  std::string name = {};
+  std::vector<std::string> words = {};
+};
+template <Is<Words> T, class Visit>
+void visit_fields(T& call, Visit&& visit) {
+  visit("is_query", call.is_query);
+  visit("name", call.name);
+  visit("words", call.words);
+}
+/// The answer. The signature is empty if the arguments have the member's own types.
+struct EncodedWords {
+  std::vector<Bytes> args = {};
+  std::string signature = {};
+
+  SharedSignature shared_signature() const {
+    return signature.empty() ? nullptr : std::make_shared<const TypeSignature>(signature);
+  }
+};
+template <Is<EncodedWords> T, class Visit>
+void visit_fields(T& call, Visit&& visit) {
+  visit("args", call.args);
+  visit("signature", call.signature);
 }
 
 /// A request for pairs of a table, and the answer.

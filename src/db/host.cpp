@@ -8,6 +8,7 @@
 #include "db/queries/queries.hpp"
 #include "db/tokens/end_users.hpp"
 #include "db/unsent_backup.hpp"
+#include "flotilla/model/function_json.hpp"
 #include "net/port/stream_gate.hpp"
 
 namespace flotilla::detail {
@@ -90,13 +91,21 @@ void Host::log(LogLevel level, std::string_view line) const {
 Result<JsonCall> Host::command_from_json(const model::Function& command, std::string_view body,
                                          std::string_view signature) const {
   const DbImpl& db = *DbAccess::impl_of(db_);
-  return db.json_callers().read(FunctionKind::command, command, body, signature, db.nodes()->signatures);
+  const auto parse = [body](const model::Function& types) { return model::arguments_from_json(types, body); };
+  return db.json_callers().read(FunctionKind::command, command, parse, signature, db.nodes()->signatures);
 }
 
 Result<JsonCall> Host::query_from_json(const model::Function& query, std::string_view body,
                                        std::string_view signature) const {
   const DbImpl& db = *DbAccess::impl_of(db_);
-  return db.json_callers().read(FunctionKind::query, query, body, signature, db.nodes()->signatures);
+  const auto parse = [body](const model::Function& types) { return model::arguments_from_json(types, body); };
+  return db.json_callers().read(FunctionKind::query, query, parse, signature, db.nodes()->signatures);
+}
+
+Result<JsonCall> Host::command_from_words(const model::Function& command, const std::vector<std::string>& words) const {
+  const DbImpl& db = *DbAccess::impl_of(db_);
+  const auto parse = [&words](const model::Function& types) { return model::arguments_from_words(types, words); };
+  return db.json_callers().read(FunctionKind::command, command, parse, {}, db.nodes()->signatures);
 }
 
 std::chrono::milliseconds Host::request_memory() const {

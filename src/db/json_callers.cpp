@@ -6,7 +6,6 @@
 #include "encoding/meaning.hpp"
 #include "encoding/signature.hpp"
 #include "encoding/type_tree.hpp"
-#include "flotilla/model/function_json.hpp"
 
 namespace flotilla::db {
 namespace {
@@ -94,24 +93,42 @@ JsonCallers::Clients JsonCallers::earlier(FunctionKind kind, const model::Functi
   return known_[{kind, own.name, {}}] = std::make_shared<const std::vector<Client>>(std::move(clients));
 }
 
-Result<detail::JsonCall> JsonCallers::read(FunctionKind kind, const model::Function& function, std::string_view body,
+/// During a rollout, an object that has come from an upgraded member may go back to one that lacks some of its fields.
+std::optional<detail::JsonCall> JsonCallers::in_other_types(FunctionKind kind, const model::Function& own,
+                                                            const Parse& parse,
+                                                            const RecordedSignatures& recorded) const {
+  for (const auto& [id, one] : recorded) {
+    if (one.kind != kind || one.name != own.name) continue;
+    const Interface::Calls calls = interface_.compare(kind, own.name, one.signature);
+    if (calls->of_arguments().conflict || calls->of_arguments().adds_fields || calls->keeps_arguments()) continue;
+    const Client client = client_with(own, *calls, true);
+    if (auto args = parse(*client.function)) return detail::JsonCall{std::move(*args), client.signature};
+  }
+  return std::nullopt;
+}
+
+Result<detail::JsonCall> JsonCallers::read(FunctionKind kind, const model::Function& function, const Parse& parse,
                                            std::string_view signature,
                                            const std::shared_ptr<const RecordedSignatures>& recorded) const {
-  Result<std::vector<Bytes>> own = model::arguments_from_json(function, body);
-  const auto in_own_types = [&] {
-    return std::move(own).map([](std::vector<Bytes>&& args) { return detail::JsonCall{std::move(args)}; });
+  Result<std::vector<Bytes>> own = parse(function);
+  const bool is_typed = interface_.own(kind, function.name) != nullptr;
+  const auto in_own_types = [&]() -> Result<detail::JsonCall> {
+    if (own) return detail::JsonCall{std::move(*own)};
+    auto other = is_typed ? in_other_types(kind, function, parse, *recorded) : std::nullopt;
+    return other ? Result<detail::JsonCall>(std::move(*other)) : fail(own.error());
   };
-  if (signature == function.signature || interface_.own(kind, function.name) == nullptr) return in_own_types();
+  if (signature == function.signature || !is_typed) return in_own_types();
   const Result<Clients> clients =
       signature.empty() ? earlier(kind, function, recorded) : generated(kind, function, signature);
   if (!clients) return fail(clients.error());
   const auto shown_to = [](const Client& client) { return client.has_own_result ? nullptr : client.function; };
   for (const Client& client : **clients) {
     if (own && client.lacks_required_field) continue;  // the JSON has that field
-    if (auto args = model::arguments_from_json(*client.function, body))
+    if (auto args = parse(*client.function))
       return detail::JsonCall{std::move(*args), client.signature, shown_to(client)};
   }
-  if (signature.empty() || !own) return in_own_types();
+  if (signature.empty()) return in_own_types();
+  if (!own) return fail(own.error());
   const Client& client = (*clients)->front();
   return detail::JsonCall{std::move(*own), client.with_own_parameters, shown_to(client)};
 }

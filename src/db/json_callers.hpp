@@ -5,9 +5,11 @@
 // been there is still required.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -23,8 +25,11 @@ class JsonCallers {
  public:
   explicit JsonCallers(const Interface& interface) : interface_(interface) {}
 
+  /// Encodes what the client has sent as the arguments of a function with the given types.
+  using Parse = std::function<Result<std::vector<Bytes>>(const model::Function&)>;
+
   /// See Host::command_from_json().
-  Result<detail::JsonCall> read(FunctionKind kind, const model::Function& function, std::string_view body,
+  Result<detail::JsonCall> read(FunctionKind kind, const model::Function& function, const Parse& parse,
                                 std::string_view signature,
                                 const std::shared_ptr<const RecordedSignatures>& recorded) const;
 
@@ -44,6 +49,8 @@ class JsonCallers {
   Result<Clients> generated(FunctionKind kind, const model::Function& own, std::string_view signature) const;
   Clients earlier(FunctionKind kind, const model::Function& own,
                   const std::shared_ptr<const RecordedSignatures>& recorded) const;
+  std::optional<detail::JsonCall> in_other_types(FunctionKind kind, const model::Function& own, const Parse& parse,
+                                                 const RecordedSignatures& recorded) const;
 
   /// Clients choose the signatures, so the cache is emptied when they exceed this.
   static constexpr std::size_t bytes_max = std::size_t{256} << 10;

@@ -80,6 +80,7 @@ struct Scratch::Parts {
   }
 
   const Commands commands;
+  const Interface interface { commands };
   Referee referee;
   Database database;
   const state::Program program{*database.store, {}};
@@ -114,7 +115,15 @@ Result<Bytes> Scratch::command(std::string_view name, std::initializer_list<std:
 }
 
 Result<Bytes> Scratch::command(std::string_view name, std::span<const std::string_view> args) {
+  return command_for(nullptr, name, args);
+}
+
+Result<Bytes> Scratch::command_for(const TypeSignature* caller, std::string_view name,
+                                   std::span<const std::string_view> args) {
   parts_->writes.clear();
+  const auto other_types = parts_->interface.calls_of(FunctionKind::command, name, caller);
+  if (!other_types) return fail(other_types.error());
+  const Interface::Calls& calls = *other_types;
   const auto known = parts_->commands.all().find(name);
   if (known == parts_->commands.all().end()) {
     return fail(Errc::unknown_command, fmt::format("no command is registered as '{}'", name),
@@ -133,12 +142,15 @@ Result<Bytes> Scratch::command(std::string_view name, std::span<const std::strin
       raft::EntryType::command,
       state::encode_command(
           call, call.sequence, name, args, {},
-          {.name = parts_->caller, .is_confined = is_transaction_command(name), .secret = parts_->secret}),
+          {.name = parts_->caller,
+           .is_confined = is_transaction_command(name),
+           .secret = parts_->secret,
+           .signature = calls && !calls->keeps_arguments() ? calls->caller_without_result() : std::string_view()}),
       newest);
   if (!outcomes) return fail(outcomes.error());
   Result<Bytes> result = std::move(outcomes->at(0).result);
   if (result) parts_->writes = parts_->referee.writes(parts_->log.back().index);
-  return result;
+  return result && calls ? Interface::result(FunctionKind::command, *calls, *result) : result;
 }
 
 /// Nothing else runs meanwhile, so each read is linearizable, and no time passes.
@@ -173,9 +185,14 @@ CallOptions Scratch::call_options() const {
 }
 
 Result<model::Answer<Bytes>> Scratch::query(std::string_view name, const std::vector<Bytes>& args) const {
+  return query_for(nullptr, name, args);
+}
+
+Result<model::Answer<Bytes>> Scratch::query_for(const TypeSignature* caller, std::string_view name,
+                                                const std::vector<Bytes>& args) const {
   return parts_->database.store->read().and_then([&](const ReadTxn& txn) {
-    return run_declared_query(txn, parts_->commands, name, args, call_options().caller,
-                              [](LogLevel, std::string_view) {});
+    return run_declared_query(
+        txn, parts_->commands, name, args, call_options().caller, [](LogLevel, std::string_view) {}, caller);
   });
 }
 

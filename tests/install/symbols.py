@@ -12,6 +12,7 @@ from pathlib import Path
 
 root = Path(__file__).resolve().parents[2]
 FUNCTIONS = {"FunctionDecl", "CXXMethodDecl", "CXXConstructorDecl", "CXXDestructorDecl", "CXXConversionDecl"}
+NO_SYMBOL = {"isImplicit", "explicitlyDefaulted", "explicitlyDeleted", "pure", "inline", "constexpr"}
 
 
 def syntax_trees():
@@ -29,7 +30,7 @@ def without_body(nodes):
         inner = node.get("inner", [])
         if node.get("kind") in ("NamespaceDecl", "CXXRecordDecl", "ClassTemplateSpecializationDecl", "FriendDecl"):
             yield from without_body(inner)
-        elif node.get("kind") in FUNCTIONS and not {"isImplicit", "explicitlyDefaulted", "explicitlyDeleted", "pure", "inline"} & node.keys():
+        elif node.get("kind") in FUNCTIONS and not NO_SYMBOL & node.keys():
             if all(part.get("kind") != "CompoundStmt" for part in inner):
                 yield node["mangledName"]
 

@@ -53,6 +53,26 @@ TEST_CASE("old and new callers work through a rollout, a rollback of one member,
   REQUIRE_OK(db.settle());
 }
 
+TEST_CASE("an old caller cannot erase a field through a timer") {
+  Life db(one::program());
+  db.upgrade(two::program());
+  REQUIRE_OK(db.migrate(0));
+  REQUIRE_OK(db.call(0, two::Api::edit, 1, "text"));
+  CHECK_SAYS(db.call(0, one::Api::save_later, 1, {"old", 3}), "a later call of save could erase a stored value");
+  REQUIRE_OK(db.call(0, two::Api::save_later, 2, {"new", 100, 3}));
+  db.run_for(2min);
+  CHECK(db.query(0, two::Api::all_notes).value() ==
+        std::map<int, two::Note>{{1, {"text", 101, 4}}, {2, {"new", 100, 3}}});
+}
+
+TEST_CASE("Scratch serves the callers of an earlier release") {
+  testing::Scratch db(two::program());
+  CHECK(db.call(one::Api::edit, 1, "text").value() == one::Note{"text", 4});
+  CHECK(db.query(one::Api::all_notes).value().at(1) == one::Note{"text", 4});
+  CHECK(db.call(one::Api::remind, {1}).value() == 3);
+  CHECK_SAYS(db.call(one::Api::save, 1, {"old", 3}), "has left out the newer field edits");
+}
+
 TEST_CASE("a remembered result reaches a caller of either release") {
   Life db(one::program(), 3);
   REQUIRE_OK(named_call(db, 0, one::Api::edit(1, "first"), "before"));

@@ -82,12 +82,13 @@ TEST_CASE("edits keep every row through a rolling upgrade, and added fields get 
   Life db(program(jobs<First>()), 3);
   REQUIRE_OK(db.call(0, put, 0, "old", 10));
   for (int member = 0; member < 3; ++member) {
+    if (member > 0) CHECK_SAYS(db.call(member, put, 1, "mixed", 11), "the others could cut off a number");
     REQUIRE_OK(db.open(program(with_all), member));
-    REQUIRE_OK(db.call(member, put, member + 1, "mixed", 11 + member));
   }
+  REQUIRE_OK(db.call(2, put, 1, "mixed", 11));
   REQUIRE_OK(db.migrate(0));
   REQUIRE_OK(db.settle());
-  for (int id = 0; id < 4; ++id) {
+  for (int id = 0; id < 2; ++id) {
     const All row = with_all(db.txn(2)).at(id);
     CHECK(std::tuple(row.size, row.tube, row.kicks, row.owner) ==
           std::tuple(10 + id, id == 0 ? "old" : "mixed", 7, "nobody"));

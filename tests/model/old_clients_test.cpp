@@ -1,6 +1,7 @@
 // Clients of an earlier release, with real members.
 #include <mutex>
 
+#include "client/internal_calls.hpp"
 #include "flotilla/detail/host.hpp"
 #include "flotilla/model/function_json.hpp"
 #include "model/releases.hpp"
@@ -118,6 +119,9 @@ TEST_CASE("JSON may leave out the fields that an earlier program lacked, and no 
   CHECK(call("remind", R"({"note": 1, "urgency": 8})").value() == "8");
   CHECK_SAYS(call("remind", R"({"urgency": 8})"), R"(lacks the field "note")");
   CHECK_SAYS(call("remind", R"({"note": 1})", function("remind").signature), R"(lacks the field "urgency")");
+  Client client = Client::open({.addresses = cluster.addresses(), .timeout = patience}).value();
+  const auto typed_in = client::encode_words(client, function("remind"), false, {R"({"note": 1})"}).value();
+  CHECK(client.command("remind", typed_in.args, {.signature = typed_in.shared_signature()}).get().value() == "\3");
 
   // A generated client gets the new field too, and may send it back.
   const std::string note = call("edit", R"([1, "text"])", old_edit).value();
@@ -129,6 +133,23 @@ TEST_CASE("JSON may leave out the fields that an earlier program lacked, and no 
              "the result of the command 'edit' has changed");
   CHECK_SAYS(call("edit", R"([1, "other"])", "tuple("), "malformed");
   CHECK(cluster[0].get(two::notes, 1).value() == two::Note{"text", 101, 4});
+}
+
+TEST_CASE("a member of the earlier release takes JSON that has come from an upgraded one") {
+  test::Cluster cluster(3, patient, one::program());
+  upgrade(cluster, 2, two::program());
+  REQUIRE_OK(cluster[0].call(one::Api::edit, 1, "text"));
+  const model::Functions all = model::functions_of(cluster[0]).value();
+  const model::Function& save = *std::ranges::find(all.commands, "save", &model::Function::name);
+  const auto call = [&](std::string_view body) {
+    return detail::Host(cluster[0]).command_from_json(save, body, save.signature).and_then([&](const auto& read) {
+      return cluster[0].command("save", read.args, {.signature = read.signature}).get();
+    });
+  };
+  REQUIRE_OK(call(R"([1, {"text": "other", "edits": 100, "length": 5}])"));
+  CHECK(cluster[0].get(one::notes, 1).value() == one::Note{"other", 5});
+  CHECK_SAYS(call(R"([1, {"text": "", "edits": 7, "length": 0}])"),
+             "the field edits in parameter 2 of the command 'save' is set");
 }
 
 }  // namespace

@@ -140,17 +140,16 @@ Commands metering(const auto&... layout) {
       use, [table](WriteTxn& txn, long bytes) { table(txn).put(1, {static_cast<Number>(bytes)}); });
 }
 
-TEST_CASE("all members learn of a number that an old voter has cut off, and the migration names its row") {
-  const Commands wide = metering<long>(model::layout<Meter<int>, Meter<long>>("wide"));
+TEST_CASE("no call stores a number while an old voter could cut it off, and its request id stays free") {
+  static constexpr auto widened = model::layout<Meter<int>, Meter<long>>("wide");
+  const Commands wide = metering<long>(widened);
   Life db(metering<int>(), 3);
   REQUIRE_OK(db.open(wide, 1));
-  REQUIRE_OK(call_as(db, 0, use(3'000'000'000), "once"));
-  db.run_for(1s);
+  CHECK_SAYS(call_as(db, 0, use(3'000'000'000), "once"), "the others could cut off a number");
   db.upgrade(wide);
-  constexpr std::string_view words = "the number 3000000000 in the row 1 of meters";
-  CHECK(db.status(0).steps.at(0).note.starts_with(words));
   REQUIRE_OK(db.migrate(0));
-  for (const std::size_t member : {0, 1, 2}) CHECK_SAYS(call_as(db, member, use(3'000'000'000), "once"), words);
+  REQUIRE_OK(call_as(db, 0, use(3'000'000'000), "once"));
+  CHECK(model::table<int, Meter<long>>("meters", widened)(db.txn()).at(1).bytes == 3'000'000'000);
 }
 
 TEST_CASE("parameters with names cannot change places while a timer waits") {

@@ -19,6 +19,7 @@ template <class Note, class Reminder>
 struct Calls {
   static constexpr Command<Note(int, std::string)> edit{"edit"};
   static constexpr Command<void(int, Note)> save{"save"};
+  static constexpr Command<void(int, Note)> save_later{"save_later"};
   static constexpr Command<void(int, int, Note)> renumber{"renumber", "from", "to", "note"};
   static constexpr Command<int(Reminder)> remind{"remind"};
   static constexpr Command<void(int)> remind_later{"remind_later"};
@@ -42,6 +43,9 @@ Commands program_with(void (*on_edit)(WriteTxn&, Note&), int (*urgency)(const Re
     return note;
   });
   all.add(Api::save, [](WriteTxn& txn, int id, const Note& note) { Notes(txn).put(id, note); });
+  all.add(Api::save_later, [](WriteTxn& txn, int id, const Note& note) {
+    txn.schedule_after(std::chrono::minutes(1), Api::save(id, note));
+  });
   all.add(Api::renumber, [](WriteTxn& txn, int from, int to, const Note& note) {
     Notes(txn).put(to, note);
     Notes(txn).remove(from);

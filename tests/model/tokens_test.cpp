@@ -9,6 +9,7 @@
 
 #include "client/frame_stream.hpp"
 #include "client/protocol.hpp"
+#include "client/record.hpp"
 #include "flotilla/model/consumers.hpp"
 #include "flotilla/model/functions.hpp"
 #include "flotilla/model/recorded.hpp"
@@ -97,6 +98,10 @@ std::vector<Request> all_requests(const Address& address) {
       {Ask::schema, local + body(""), all},
       {Ask::schema, local + body("users"), {"reader", "wild"}},
       {Ask::functions, "", all},
+      {Ask::arguments, client::encode_record(client::Words{.name = "sign", .words = {"k"}}), {"caller", "wild"}},
+      {Ask::with_signature,
+       client::with_signature(sign("k").signature, Ask::command, command("sign", sign("k").args)).second,
+       {"caller", "wild"}},
       {Ask::duplicates, "", all},
       {Ask::events, encode_value(detail::ConsumerRequest()), monitors},
       {Ask::events, encode_value(detail::ConsumerRequest{detail::ConsumerRequest::Action::remove, "c"}), admin},

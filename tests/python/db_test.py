@@ -10,6 +10,7 @@ import tempfile
 from datetime import timedelta
 from pathlib import Path
 
+import flotilla
 from support import PATIENCE, Case
 
 

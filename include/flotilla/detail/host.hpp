@@ -41,6 +41,8 @@ class Host {
                                      std::string_view signature) const;
   Result<JsonCall> query_from_json(const model::Function& query, std::string_view body,
                                    std::string_view signature) const;
+  /// Does the same for model::arguments_from_words().
+  Result<JsonCall> command_from_words(const model::Function& command, const std::vector<std::string>& words) const;
 
   // ---- Queries
 

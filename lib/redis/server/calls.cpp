@@ -71,10 +71,12 @@ asio::awaitable<Result<void>> async_barrier(SharedCalls& calls, const asio::any_
   return initiate_here<Result<void>>([&calls](auto done) { calls.barrier(std::move(done)); }, thread);
 }
 
-asio::awaitable<Result<Bytes>> async_run(DB& db, std::string_view name, std::span<const std::string_view> arguments) {
+asio::awaitable<Result<Bytes>> async_run(DB& db, std::string_view name, std::span<const std::string_view> arguments,
+                                         SharedSignature signature) {
   return detail::initiate<Result<Bytes>>(
-      [&db, name, arguments](auto done) {
-        db.command(name, arguments, [done](Result<Bytes> result) { done(std::move(result)); });
+      [&db, name, arguments, signature = std::move(signature)](auto done) {
+        db.command(name, arguments, [done](Result<Bytes> result) { done(std::move(result)); },
+                   {.signature = signature});
       },
       asio::use_awaitable);
 }
@@ -84,8 +86,9 @@ asio::awaitable<void> see_all_writes(Server& server, asio::any_io_executor threa
   if (!reached) throw Refusal{text_of(reached.error())};
 }
 
-asio::awaitable<Bytes> run_or_refuse(DB& db, std::string_view command, const Words& arguments) {
-  Result<Bytes> result = co_await async_run(db, command, arguments);
+asio::awaitable<Bytes> run_or_refuse(DB& db, std::string_view command, const Words& arguments,
+                                     SharedSignature signature) {
+  Result<Bytes> result = co_await async_run(db, command, arguments, std::move(signature));
   if (!result) throw Refusal{text_of(result.error())};
   co_return std::move(*result);
 }

@@ -27,10 +27,12 @@ asio::awaitable<Result<Bytes>> async_receive(AsioStream& client, std::size_t byt
 asio::awaitable<Result<Bytes>> async_write(SharedCalls& calls, unsigned database, const std::string& caller,
                                            const Group& group, const asio::any_io_executor& thread);
 asio::awaitable<Result<void>> async_barrier(SharedCalls& calls, const asio::any_io_executor& thread);
-asio::awaitable<Result<Bytes>> async_run(DB& db, std::string_view name, std::span<const std::string_view> arguments);
+asio::awaitable<Result<Bytes>> async_run(DB& db, std::string_view name, std::span<const std::string_view> arguments,
+                                         SharedSignature signature = {});
 
 // These two throw a Refusal if they fail.
 asio::awaitable<void> see_all_writes(Server& server, asio::any_io_executor thread);
-asio::awaitable<Bytes> run_or_refuse(DB& db, std::string_view command, const Words& arguments);
+asio::awaitable<Bytes> run_or_refuse(DB& db, std::string_view command, const Words& arguments,
+                                     SharedSignature signature = {});
 
 }  // namespace flotilla::redis

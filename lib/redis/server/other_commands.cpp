@@ -1,5 +1,8 @@
 // Calls of the commands that the application has registered in the database itself.
+#include <algorithm>
 #include "encoding/function_json.hpp"
+
+#include "flotilla/detail/host.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/model/functions.hpp"
 #include "redis/resp/text.hpp"
@@ -27,6 +30,18 @@ bool write_value(ValueReader& in, Writer& out) {
   return true;
 }
 
+/// A structure may leave out the fields that an earlier program lacked.
+Result<detail::JsonCall> encoded_call(DB& db, const CommandInfo& command, std::span<const std::string_view> words) {
+  const auto has_fields = [](const std::string& type) { return type.contains(':'); };
+  if (command.types && std::ranges::any_of(command.types->parameters, has_fields)) {
+    auto call = detail::Host(db).command_from_words(model::Function::of(command), {words.begin(), words.end()});
+    if (call && call->signature) return call;
+  }
+  return encoding::arguments_from_plain_words(command, words).map([](std::vector<Bytes>&& args) {
+    return detail::JsonCall{std::move(args)};
+  });
+}
+
 }  // namespace
 
 asio::awaitable<void> handlers::call_other(Session& session, const Words& words) {
@@ -35,10 +50,10 @@ asio::awaitable<void> handlers::call_other(Session& session, const Words& words)
   Bytes result;
   try {
     co_await session.sign_in.confirm_rights(words);
-    const auto encoded = encoding::arguments_from_plain_words(*known, std::span(words).subspan(1));
-    if (!encoded) co_return session.connection.refuse(text_of(encoded.error()));
-    const Words arguments(encoded->begin(), encoded->end());
-    result = co_await run_or_refuse(session.server->db, known->name, arguments);
+    const auto call = encoded_call(session.server->db, *known, std::span(words).subspan(1));
+    if (!call) co_return session.connection.refuse(text_of(call.error()));
+    const Words arguments(call->args.begin(), call->args.end());
+    result = co_await run_or_refuse(session.server->db, known->name, arguments, call->signature);
   } catch (const Refusal& refusal) {
     co_return session.connection.refuse(refusal.text);
   }

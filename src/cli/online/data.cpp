@@ -17,6 +17,7 @@
 #include "cli/online/calls.hpp"
 #include "cli/online/row_change.hpp"
 #include "cli/online/typed_rows.hpp"
+#include "client/internal_calls.hpp"
 #include "flotilla/call_json.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "flotilla/detail/declaration.hpp"
@@ -80,9 +81,12 @@ struct DataWords {
 
 /// Runs a command, and words its error for the command line.
 Result<Bytes> run_command(Client& client, const DataWords& words, std::string_view name,
-                          const std::vector<std::string>& arguments) {
+                          const std::vector<std::string>& arguments, SharedSignature signature = {}) {
   const auto timeout = std::chrono::ceil<std::chrono::milliseconds>(words.timeout);
-  auto result = client.command(name, arguments, {.timeout = timeout, .request_id = words.request_id}).get();
+  auto result = client
+                    .command(name, arguments,
+                             {.timeout = timeout, .request_id = words.request_id, .signature = std::move(signature)})
+                    .get();
   if (result || result.error() != Errc::outcome_unknown) return result;
   const std::string advice =
       fmt::format("{} A long command needs a larger --timeout.",
@@ -118,9 +122,9 @@ int run_call(const DataWords& words) {
   // If it is not listed, the member says why.
   const auto listed = std::ranges::find(functions->commands, words.key, &model::Function::name);
   const model::Function command = listed != functions->commands.end() ? *listed : model::Function{words.key};
-  const auto arguments = model::arguments_from_words(command, words.arguments);
+  const auto arguments = client::encode_words(*client, command, false, words.arguments);
   if (!arguments) return refuse(arguments.error());
-  const auto result = run_command(*client, words, words.key, *arguments);
+  const auto result = run_command(*client, words, words.key, arguments->args, arguments->shared_signature());
   if (!result) return refuse(with_known_names(result.error(), *functions, words.key, false));
   const bool has_json = command.is_typed || command.answers_yes_or_no();
   if (!words.json && result->empty()) return Exit::done;

@@ -14,6 +14,7 @@
 #include "cli/common/connection.hpp"
 #include "cli/online/calls.hpp"
 #include "cli/online/typed_rows.hpp"
+#include "client/internal_calls.hpp"
 #include "flotilla/model/function_json.hpp"
 #include "flotilla/model/query.hpp"
 #include "flotilla/model/tokens.hpp"
@@ -97,11 +98,12 @@ int run_query(const QueryArguments& args) {
   const auto listed = std::ranges::find(functions->queries, args.name, &model::Function::name);
   const bool is_listed = listed != functions->queries.end();
   const model::Function query = is_listed ? *listed : model::Function{args.name};
-  auto arguments = model::arguments_from_words(query, args.arguments);
+  auto arguments = client::encode_words(*client, query, true, args.arguments);
   if (!arguments) return refuse(arguments.error());
-  const model::QueryOptions options{.consistency = args.local ? Consistency::local : Consistency::linearizable};
-  if (args.watch && is_listed) return follow_query(args, *client, query, std::move(*arguments), options);
-  const auto answer = client->query(query.name, *arguments, options);
+  const model::QueryOptions options{.consistency = args.local ? Consistency::local : Consistency::linearizable,
+                                    .signature = arguments->shared_signature()};
+  if (args.watch && is_listed) return follow_query(args, *client, query, std::move(arguments->args), options);
+  const auto answer = client->query(query.name, arguments->args, options);
   if (!answer) return refuse(with_known_names(answer.error(), *functions, args.name, true));
   return print_answer(args, query, answer);
 }

@@ -1,5 +1,6 @@
 #include "db/clients/client_session.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <deque>
@@ -24,6 +25,7 @@
 #include "flotilla/detail/catalog_view.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/model/consumers.hpp"
+#include "flotilla/model/function_json.hpp"
 #include "flotilla/model/recorded.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "services/change.hpp"
@@ -192,6 +194,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   void run_query(const Request& request, Decoder& in, Ask ask);
   Result<std::string> list_tables(std::optional<TableKind> only = {});
   Result<std::string> list_schema(std::string_view only);
+  Result<std::string> encode_words(std::string_view request);
   bool ends_with_token();
   void run_command(const Request& request, Decoder& in);
   void read(const Request& request, Consistency consistency, Read make);
@@ -354,6 +357,26 @@ Result<std::string> ClientSession::list_schema(std::string_view only) {
   return client::encode_record(rows);
 }
 
+Result<std::string> ClientSession::encode_words(std::string_view request) {
+  const auto call = client::decode_record<client::Words>(request);
+  if (!call) return fail(Errc::invalid_argument, "the request is malformed");
+  if (!caller_.name().empty()) {
+    const auto allowed = read_as(db_, caller_, {call->is_query ? Right::query : Right::command, call->name});
+    if (!allowed) return fail(allowed.error());
+  }
+  const auto all = db_.queries().describe({});
+  if (!all) return fail(all.error());
+  const std::vector<model::Function>& listed = call->is_query ? all->queries : all->commands;
+  const auto function = std::ranges::find(listed, call->name, &model::Function::name);
+  if (function == listed.end()) return client::encode_record(client::EncodedWords{call->words});
+  const auto parse = [&](const model::Function& types) { return model::arguments_from_words(types, call->words); };
+  return db_.json_callers()
+      .read(call->is_query ? FunctionKind::query : FunctionKind::command, *function, parse, {}, db_.nodes()->signatures)
+      .map([](const detail::JsonCall& read) {
+        return client::encode_record(client::EncodedWords{read.args, read.signature ? read.signature->text : ""});
+      });
+}
+
 void ClientSession::run_query(const Request& request, Decoder& in, Ask ask) {
   const bool is_live = ask == Ask::live_query;
   client::WantedQuery wanted = client::decode_query(in);
@@ -423,6 +446,7 @@ void ClientSession::serve(const Request& request, Ask ask, Decoder& in) {
       answer(request, db_.queries().describe(caller_).map(
                           [](const model::Functions& all) { return client::encode_record(all); }));
       break;
+    case Ask::arguments: answer(request, encode_words(in.rest())); break;
     case Ask::events: consume(request, in); break;
     case Ask::status: answer(request, client::encode_record(db_.status())); break;
     case Ask::metrics: answer(request, client::encode_record(db_.metrics())); break;

@@ -25,6 +25,7 @@ inline model::Permission permission_for(client::Ask ask) {
     case read:
     case subscribe:
     case events:
+    case arguments:
     case tables:  // this and the next three omit what the token may not use
     case duplicates:
     case schema:

@@ -1,6 +1,7 @@
 #include "state/rows/voter_signatures.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include <fmt/format.h>
@@ -8,6 +9,7 @@
 #include "base/codec.hpp"
 #include "commands/command_label.hpp"
 #include "encoding/signature.hpp"
+#include "encoding/value_parts.hpp"
 #include "state/values/shape.hpp"
 
 namespace flotilla::state {
@@ -179,6 +181,20 @@ std::optional<Result<std::vector<Bytes>>> VoterSignatures::for_timer(std::string
   const auto shortening = mappings_->between(function->own.signature, shortest, function->words);
   if (shortening->of_arguments().conflict) return std::nullopt;
   return shortening->arguments(args);
+}
+
+bool VoterSignatures::passes_default(std::string_view command, std::span<const std::string_view> args,
+                                     const encoding::UnknownField& field) const {
+  const Function* const function = newest(command);
+  if (function == nullptr) return false;
+  const auto calls = mappings_->between(function->own.signature, function->own.signature, function->words);
+  bool is_found = false;
+  for (const auto& [type, argument] : std::views::zip(calls->caller_parameters(), args)) {
+    encoding::each_field(type, argument, [&](const detail::TypeTree& one, std::string_view value) {
+      is_found = is_found || (one.field == field.name && value == field.initial);
+    });
+  }
+  return is_found;
 }
 
 std::optional<Bytes> VoterSignatures::projected(const Function& function, std::string_view result) const {

@@ -49,6 +49,9 @@ class VoterSignatures {
   /// fields. Error: invalid_argument, whose message is a clause about a field that is set, but that some voters lack.
   std::optional<Result<std::vector<Bytes>>> for_timer(std::string_view command,
                                                       std::span<const std::string_view> args) const;
+  /// Whether these arguments have that field, with its default.
+  bool passes_default(std::string_view command, std::span<const std::string_view> args,
+                      const encoding::UnknownField& field) const;
 
   /// Returns a result without the fields that some voter lacks; nullopt if that changes nothing.
   std::optional<Bytes> common_result(const CommandFn& command, std::string_view result) const;

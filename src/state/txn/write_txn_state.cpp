@@ -227,9 +227,24 @@ Result<std::optional<std::vector<Bytes>>> WriteTxnState::common_arguments(std::s
                                                    dispute->why));
 }
 
+Result<void> WriteTxnState::keep_unknown_fields(std::string_view command, std::span<const std::string_view> args) {
+  if (findings_.unknown_fields.empty() || catalog_->schema == nullptr) return {};
+  for (const encoding::UnknownField& unknown : findings_.unknown_fields) {
+    if (!catalog_->schema->has_field(unknown.name) || !program_.signatures->passes_default(command, args, unknown))
+      continue;
+    return misused(
+        Errc::invalid_argument,
+        fmt::format("the caller has left out the newer field {} of its arguments, and a later call of {} could "
+                    "erase a stored value with the default. Rebuild the caller. In JSON, pass that field",
+                    unknown.name, command));
+  }
+  return {};
+}
+
 Result<Bytes> WriteTxnState::schedule(std::uint64_t due, std::string_view command,
                                       std::span<const std::string_view> args) {
   if (fault_) return fail(*fault_);
+  if (auto kept = keep_unknown_fields(command, args); !kept) return fail(kept.error());
   const auto common = common_arguments(command, args);
   if (!common) return fail(common.error());
   std::vector<std::string_view> views;

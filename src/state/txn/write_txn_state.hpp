@@ -214,6 +214,8 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   /// Whether the caller lets the running command use this table.
   Result<void> permit(model::Permission::Kind use, std::string_view table) const;
   state::Catalog& staged();
+  /// Fails if a timer would carry the default of a stored field that the caller does not know. Its command could not tell that from a value.
+  Result<void> keep_unknown_fields(std::string_view command, std::span<const std::string_view> args);
   /// Fails if the members would not all store the arguments of a timer in the same way. Returns them if they need converting for that.
   Result<std::optional<std::vector<Bytes>>> common_arguments(std::string_view command,
                                                              std::span<const std::string_view> args);

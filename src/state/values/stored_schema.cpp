@@ -8,6 +8,7 @@
 #include "base/assert.hpp"
 #include "base/codec.hpp"
 #include "commands/declarations.hpp"
+#include "encoding/type_tree.hpp"
 #include "flotilla/encoding.hpp"
 
 namespace flotilla::state {
@@ -123,6 +124,16 @@ const std::string* StoredSchema::moved_to(std::string_view name) const {
 const std::string* StoredSchema::moved_from(std::string_view name) const {
   const auto at = std::ranges::find_if(new_names_, [name](const auto& names) { return names.second == name; });
   return at == new_names_.end() ? nullptr : &at->first;
+}
+
+bool StoredSchema::has_field(std::string_view name) const {
+  const auto is_within = [name](this const auto& self, const TypeTree& type) -> bool {
+    return type.field == name || std::ranges::any_of(type.parts, self);
+  };
+  return std::ranges::any_of(tables_, [&](const auto& table) {
+    const auto type = encoding::shared_type(table.second->stored.format.row_type);
+    return type != nullptr && is_within(*type);
+  });
 }
 
 bool StoredSchema::is_being_filled(std::string_view name) const {

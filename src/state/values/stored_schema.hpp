@@ -240,6 +240,8 @@ class StoredSchema {
   const std::string* moved_to(std::string_view name) const;
   /// Returns the old name of such a table, or nullptr.
   const std::string* moved_from(std::string_view name) const;
+  /// Whether the rows of any table have a field of this name, at any depth.
+  bool has_field(std::string_view name) const;
   /// Whether a move is copying rows to this table.
   bool is_being_filled(std::string_view name) const;
   /// Whether this is the table of a log-structured index.

@@ -19,6 +19,15 @@ TEST_CASE("a cluster whose members all answer is healthy") {
   CHECK(assess(Cluster(5).answers).may_fail == 2);
 }
 
+TEST_CASE("a feature that is finished too early makes commands fail, so the cluster is not healthy") {
+  Cluster cluster;
+  cluster[0].features = {{.name = "fees", .waits_for = "the program of c"}};
+  CHECK(assess(cluster.answers).condition == Condition::healthy);
+  cluster[1].features = {{.name = "fees", .waits_for = "the program of c", .has_old_branches = false}};
+  CHECK(assess(cluster.answers).condition == Condition::degraded);
+  CHECK(says(assess(cluster.answers), "b registers the feature fees as finished, but it is off"));
+}
+
 TEST_CASE("a second cluster is reported once, whatever the size of this one") {
   Cluster cluster;
   cluster[0].foreign_caller = cluster[1].foreign_caller = "z";

@@ -155,7 +155,13 @@ class Life {
     std::int64_t time = 0;
     for (int left = 3; left > 0; --left) {
       const int id = draw(40), customer = draw(24), cents = draw(5000);
-      time = place.result(cluster_.call(place.name(), place(id, customer, cents).args)).value();
+      const auto awaits_width = [this](const Error& error) {
+        return is_mixed_ && release_ + 1 == releases_.size() && says(error.message(), {"could cut off a number"});
+      };
+      const auto placed =
+          place.result(cluster_.call_until(place.name(), place(id, customer, cents).args, awaits_width));
+      if (!placed) return;
+      time = *placed;
       shop_.customers.insert(customer);
       shop_.orders[id] = {customer, cents};
     }
@@ -170,6 +176,7 @@ class Life {
       cluster_.stop(*cluster_.members[at], world_.draw(2) == 0 ? Stop::close : Stop::kill);
       cluster_.programs[at] = releases_[release_].commands;
       cluster_.revive();
+      is_mixed_ = at + 1 < member_count;
       work();
     }
   }
@@ -342,6 +349,7 @@ class Life {
 
   World& world_;
   const std::vector<Release> releases_ = all_releases();
+  bool is_mixed_ = false;
   std::size_t release_ = 0;
   ArchivedCluster cluster_;
   Shop shop_;
