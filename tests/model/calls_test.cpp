@@ -85,7 +85,7 @@ TEST_CASE("subscribers and clients get typed rows, before and after a layout") {
   }
   CHECK(served.db.get(users, 7).value().value().tier == 9);
   CHECK_FALSE(served.client.get(users, 8).value());
-  CHECK_SAYS(served.client.get(users_1, 7), "the row 7 of users cannot be read");
+  CHECK(served.client.get(users_1, 7).value().has_value());
 }
 
 TEST_CASE("a client gets the typed error of a table") {

@@ -149,7 +149,8 @@ TEST_CASE("no call stores a number while an old voter could cut it off, and its 
   db.upgrade(wide);
   REQUIRE_OK(db.migrate(0));
   REQUIRE_OK(call_as(db, 0, use(3'000'000'000), "once"));
-  CHECK(model::table<int, Meter<long>>("meters", widened)(db.txn()).at(1).bytes == 3'000'000'000);
+  static constexpr auto meters = model::table<int, Meter<long>>("meters", widened);
+  CHECK(meters(db.txn()).at(1).bytes == 3'000'000'000);
 }
 
 TEST_CASE("parameters with names cannot change places while a timer waits") {

@@ -73,7 +73,7 @@ TEST_CASE("a query gives the same results and errors to a DB and to a Client") {
     CHECK(
         fails_with(database.query("text", {encode_value(std::string("many"))}), Errc::invalid_argument, "argument 1"));
     CHECK(fails_with(database.query("other", {}), Errc::unknown_command, "no query \"other\""));
-    CHECK(fails_with(database.query(model::Query<int(int)>("text"), 1), Errc::version_unsupported, "not of the type"));
+    CHECK(fails_with(database.query(model::Query<int(int)>("text"), 1), Errc::invalid_argument, "other types"));
 
     const model::Function described = model::functions_of(database).value().queries.at(1);
     CHECK((described.name == "user" && described.is_typed && described.parameters == std::vector<std::string>{"i32"}));

@@ -155,11 +155,11 @@ class Life {
     std::int64_t time = 0;
     for (int left = 3; left > 0; --left) {
       const int id = draw(40), customer = draw(24), cents = draw(5000);
-      const auto awaits_width = [this](const Error& error) {
-        return is_mixed_ && release_ + 1 == releases_.size() && says(error.message(), {"could cut off a number"});
-      };
+      const auto awaits_width = [](const Error& error) { return says(error.message(), {"could cut off a number"}); };
       const auto placed =
           place.result(cluster_.call_until(place.name(), place(id, customer, cents).args, awaits_width));
+      if (!placed && (!is_mixed_ || release_ + 1 < releases_.size()))
+        throw Violation("a write is refused without a true cause", placed.error().message());
       if (!placed) return;
       time = *placed;
       shop_.customers.insert(customer);
