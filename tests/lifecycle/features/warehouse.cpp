@@ -158,7 +158,7 @@ class Life {
       const auto awaits_width = [](const Error& error) { return says(error.message(), {"could cut off a number"}); };
       const auto placed =
           place.result(cluster_.call_until(place.name(), place(id, customer, cents).args, awaits_width));
-      if (!placed && (!is_mixed_ || release_ + 1 < releases_.size()))
+      if (!placed && (!is_mixed_ || release_ < 2))  // the third release is the first with a wider number
         throw Violation("a write is refused without a true cause", placed.error().message());
       if (!placed) return;
       time = *placed;
