@@ -17,13 +17,13 @@ struct Job {
   int attempt = 0;  // tells the current lease from earlier ones
   std::string task;
 };
-struct Lease {
+struct Claim {
   Job job;
-  Bytes timer;
+  LeaseId lease = 0;
 };
 
 constexpr auto ready = model::table<JobId, Job>("ready");
-constexpr auto leased = model::table<JobId, Lease>("leased");
+constexpr auto leased = model::table<JobId, Claim>("leased");
 
 constexpr Command<JobId(std::string)> submit{"submit"};
 constexpr Command<Job(std::chrono::milliseconds)> claim{"claim"};
@@ -42,21 +42,20 @@ Result<Job> run_claim(WriteTxn& txn, std::chrono::milliseconds duration) {
   Job job = oldest->second;
   ++job.attempt;
   ready(txn).remove(job.id);
-  const Bytes timer = txn.schedule_after(duration, expire(job.id));
-  leased(txn).put(job.id, {job, timer});
+  leased(txn).put(job.id, {job, model::grant_lease(txn, duration, expire(job.id))});
   return job;
 }
 
 /// Returns false if the worker no longer holds the lease.
 bool run_finish(WriteTxn& txn, JobId id, int attempt) {
-  const auto lease = leased(txn).get(id);
-  if (!lease || lease->job.attempt != attempt) return false;
-  txn.cancel(lease->timer);
+  const auto claimed = leased(txn).get(id);
+  if (!claimed || claimed->job.attempt != attempt) return false;
+  model::cancel_lease(txn, claimed->lease);
   return leased(txn).remove(id);
 }
 
 void run_expire(WriteTxn& txn, JobId id) {
-  ready(txn).put(id, leased(txn).get(id).value().job);  // the lease exists, because `finish` cancels the timer
+  ready(txn).put(id, leased(txn).get(id).value().job);  // the row exists, because `finish` cancels the lease
   leased(txn).remove(id);
 }
 
@@ -95,7 +94,7 @@ asio::awaitable<void> serve(DB& db, AsioStream client) {
 
 int main(int argc, char** argv) {
   Commands commands;
-  commands.add(ready, leased).add(submit, run_submit);
+  commands.add(ready, leased, model::leases).add(submit, run_submit);
   // These only move or remove jobs. They must run even if the database is full, or the queue could never drain.
   commands.add_removing(claim, run_claim).add_removing(finish, run_finish).add_removing(expire, run_expire);
   return run_command_line(argc, argv, commands, [](DB& db) {

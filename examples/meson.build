@@ -24,6 +24,16 @@ foreach name, parts : {
   ladder_programs += ladder[name]
 endforeach
 
+namespace_service = static_library('namespace', 'namespace/commands.cpp', 'namespace/queries.cpp',
+  dependencies: flotilla_dep, cpp_args: '-O0')
+fuse_dep = dependency('fuse3', required: false)
+foreach name, parts : {'nsd': ['nsd.cpp', []], 'namespace_test': ['test.cpp', flotilla_testing_dep]} + (
+    fuse_dep.found() ? {'nsfs': ['nsfs.cpp', fuse_dep]} : {})
+  ladder += {name: executable(name, 'namespace' / parts[0], link_with: namespace_service,
+    dependencies: [flotilla_dep, parts[1]], cpp_args: '-O0')}
+  ladder_programs += ladder[name]
+endforeach
+
 # docs/tutorial.md uses this to compile a reader's first program.
 configure_file(input: 'flotilla.pc.in', output: 'flotilla.pc', configuration: {
   'version': meson.project_version(),

@@ -26,6 +26,7 @@ nav:
           - docs/commands.md
           - docs/tables.md
           - docs/rules.md
+          - docs/background.md
           - docs/changing.md
           - docs/reading.md
           - docs/queries.md

@@ -110,7 +110,8 @@ struct Content {
 struct ClientNews {
   /// See News::position. Its index is 0 while more of the contents of a reset follow, so your copy is incomplete.
   FeedPosition position;
-  /// If true, discard your copy. The table's contents follow as `put` events, possibly in several calls.
+  /// If true, discard your copy. The tables' contents follow as `put` events, possibly in several calls. With Subscribe::from_now or
+  /// `after`, none follow, and this says that changes were missed.
   bool reset = false;
   /// The changes, in log order. None is missing, and none is delivered twice.
   std::span<const Event> events;
@@ -206,12 +207,17 @@ class Client : public TypedCalls<Client> {
   /// Calls `handler` with the changes that commands make, as DB::subscribe() does. The subscription can use any member,
   /// and continues on another one if the current member is lost. The handler runs on a thread of the client. If it
   /// throws, the subscription continues with a reset. This call does not wait for a member; see
-  /// ClientSubscription::connected(). Without Subscribe::from, the first content is a linearizable read, so it needs a majority.
-  /// On another member, it often continues with a reset. Messages of WriteTxn::notify() from the time in between are then lost.
+  /// ClientSubscription::connected(). The first content is a linearizable read, so it needs a majority. So does Subscribe::from_now,
+  /// whose first call has no events, and marks the beginning. If no member has the changes since the last call, a reset follows.
   ///
   /// All subscriptions and backups of a client share one thread. A slow handler or `progress` function delays the others,
   /// and a backup that cannot begin in time fails with no_leader. So give a slow handler a Client of its own.
   [[nodiscard]] Result<ClientSubscription> subscribe(Subscribe what, ClientFeedHandler handler);
+  /// See DB::keep_alive(). With a token, it is also not_found if another caller has got the lease.
+  [[nodiscard]] Result<KeptLease> keep_alive(LeaseId lease, LeaseHandler handler = {});
+  /// Returns a log entry that includes all commands for which this client has got a result. With it as QueryOptions::at_least, a query
+  /// sees those writes on any member.
+  Index index() const;
 
   // ---- The member that the client talks to. With `only_these` and one address, this is always the same one.
 

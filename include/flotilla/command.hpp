@@ -51,6 +51,8 @@ class Feature;  // model/feature.hpp
 struct Needs;   // model/needs.hpp
 template <class Signature>
 class Query;  // model/query.hpp
+template <class... P>
+class Job;  // model/jobs.hpp
 }  // namespace model
 
 namespace detail {
@@ -236,7 +238,16 @@ class Commands {
   Commands& add_removing(const Command<Signature>& command, unsigned version, F run) {
     return add_typed(command.signature(), version, true, command.function(static_cast<F&&>(run)));
   }
-  /// Registers tables, sequences and features of model.hpp, or model::tokens.
+  /// Register a job (model/jobs.hpp) with the function that does one of its steps.
+  template <class... P, class F>
+  Commands& add(const model::Job<P...>& job, F step) {
+    return add_typed(job.signature(), 1, false, job.function(std::move(step)));
+  }
+  template <class... P, class F>
+  Commands& add_removing(const model::Job<P...>& job, F step) {
+    return add_typed(job.signature(), 1, true, job.function(std::move(step)));
+  }
+  /// Registers tables, sequences, topics and features of model.hpp, model::leases or model::tokens.
   template <class First, class... More>
   requires is_declaration<First, More...> Commands& add(const First& table, const More&... more) {
     table.flotilla_declaration().add_to(*this);

@@ -13,7 +13,7 @@
 // A structure becomes a list of its fields, or a map if they have names. Missing fields are accepted if they are
 // std::optional and, in a list, at its end. Empty optional fields at the end are not written. A structure can therefore
 // gain new optional fields at its end, and its bytes stay the same until one of them is set. A program without the new field
-// cannot decode it then; docs/upgrading.md explains what that means for upgrades. A missing optional field is empty,
+// cannot decode it then; docs/changing.md explains what that means for upgrades. A missing optional field is empty,
 // whatever its default value. All other fields are required, even if they have a default.
 //
 // A variant becomes a list of the position of its alternative and its value. A date becomes a number such as 20261231.

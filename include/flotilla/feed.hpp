@@ -36,6 +36,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "flotilla/signature.hpp"
 #include "flotilla/txn.hpp"
@@ -69,7 +70,7 @@ struct News {
   /// The position that the handler has reached after this call. A later subscription can continue from here, on any
   /// member: see Subscribe::from.
   FeedPosition position;
-  /// Set in the first call, and whenever the changes since the last call are no longer available. That happens if this
+  /// Set in the first call, unless the subscription says where to begin, and whenever changes are no longer available. That happens if this
   /// member has received a copy of the database, or if the handlers were too slow (Options::feed_bytes_max). Replace
   /// your state with what this transaction shows. The transaction ends when the handler returns.
   const ReadTxn* view = nullptr;
@@ -91,17 +92,34 @@ struct News {
 /// call.
 using FeedHandler = std::function<void(const News&)>;
 
-/// Selects changes to a table, messages on a topic, or both. If neither a table nor a topic is set, it selects
-/// everything.
+/// The keys of a table with low <= key < high. model::keys_of() makes one for a declared table.
+struct KeyRange {
+  std::string table = {};
+  Bytes low = {};
+  std::optional<Bytes> high = {};  ///< nullopt: to the end of the table
+
+  /// Returns the range of the keys that begin with `prefix`.
+  static KeyRange with_prefix(std::string table, std::string_view prefix);
+  bool contains(std::string_view key) const { return key >= low && (!high || key < *high); }
+};
+
+/// Selects changes to tables, messages on topics, or both. If it names neither, it selects everything.
 struct Subscribe {
   std::string table = {};   ///< changes to this table
   std::string prefix = {};  ///< only with `table`: keys that begin with this, and `clear`
   std::string topic = {};   ///< messages on this topic
   /// The position to continue from, which is News::position of an earlier subscription on this or another member. If
   /// this member does not know the changes since then, or if it had other data there, the handler first gets a
-  /// view. A member that has restarted knows only the changes since its first subscription. Default: begin with a view.
+  /// view. Without this and the next two fields, the subscription begins with a view.
   std::optional<FeedPosition> from = {};
-  /// For the library: the types in which a Client wants the rows of `table`.
+  /// Unless `from` is set, begin with the changes after this log entry, such as Answer::index of a query.
+  std::optional<Index> after = {};
+  /// Unless one of those is set, begin with the next change. With this or `after`, a Client never gets the contents of the tables.
+  bool from_now = false;
+  std::vector<KeyRange> ranges = {};     ///< more tables, or parts of them
+  std::vector<std::string> topics = {};  ///< more topics
+  bool keys_only = false;                ///< the changes to tables come without their values
+  /// For the library: the types in which a Client wants the rows of `table`, or else the messages of `topic`.
   SharedSignature signature = {};
 };
 

@@ -36,7 +36,9 @@
 #include "flotilla/model/folded.hpp"
 #include "flotilla/model/index.hpp"
 #include "flotilla/model/interface.hpp"
+#include "flotilla/model/jobs.hpp"
 #include "flotilla/model/layout.hpp"
+#include "flotilla/model/leases.hpp"
 #include "flotilla/model/origin.hpp"
 #include "flotilla/model/query.hpp"
 #include "flotilla/model/reader.hpp"
@@ -45,6 +47,7 @@
 #include "flotilla/model/stored.hpp"
 #include "flotilla/model/table.hpp"
 #include "flotilla/model/tokens.hpp"
+#include "flotilla/model/topic.hpp"
 #include "flotilla/model/transactions.hpp"
 #include "flotilla/typed.hpp"
 

@@ -20,9 +20,14 @@
 namespace flotilla::detail {
 /// Throws model::Missing. `key` is encoded as a value. It is empty if a selection has no row.
 [[noreturn]] void throw_missing(std::string_view table, std::string_view key);
+/// Throws model::Rejected, because a selection has more than model::removed_rows_max rows.
+[[noreturn]] void throw_too_many_to_remove(std::string_view table);
 }  // namespace flotilla::detail
 
 namespace flotilla::model {
+
+/// The most rows that `selection.remove()` takes. All other commands wait meanwhile.
+inline constexpr std::size_t removed_rows_max = 100'000;
 
 /// What a table throws if it refuses a read or a write. A command that does not catch it fails as if it had returned error().
 class Rejected : public std::runtime_error {
@@ -145,7 +150,7 @@ struct OnlyKeys : Source {
 };
 
 /// Some rows of a table, in the order of its keys or of an index. It is an input range of the standard library, whose
-/// elements are pairs of a key and a row. They are const copies. No function changes the selection. It can be used until
+/// elements are pairs of a key and a row. They are const copies. No function changes its bounds. It can be used until
 /// its transaction ends, and a loop over it may write to the table; see Range.
 ///
 /// `Source` encodes keys and decodes rows for one kind of table or index. `Bounds` has the functions of Ranges for its kind of range.
@@ -270,7 +275,26 @@ class Selection {
     return result;
   }
 
+  /// Removes these rows from a declared table, with their index entries and cascades. Returns how many it has removed. Throws
+  /// Rejected if there are more than model::removed_rows_max. A job with model::removal() removes any number.
+  std::size_t remove() const {
+    const auto keys = first_keys(model::removed_rows_max + 1);
+    if (keys.size() > model::removed_rows_max) throw_too_many_to_remove(source_.table_name());
+    return source_.remove_rows(keys);
+  }
+  /// Removes only the first `count` of them.
+  std::size_t remove_first(std::size_t count) const { return source_.remove_rows(first_keys(count)); }
+
  private:
+  auto first_keys(std::size_t count) const {
+    std::vector<decltype(source_.key_of(KeyValue()))> keys;
+    Pairs range = Bounds::copy(range_);
+    for (const KeyValue pair : range) {
+      if (keys.size() == count) break;
+      keys.push_back(source_.key_of(pair));
+    }
+    return keys;
+  }
   Selection copy() const { return Selection(Bounds::copy(range_), source_, prefix_); }
   KeyStart checked(KeyStart bound) const {
     if (!prefix_.empty()) check_bound(source_.table_name(), prefix_, bound);

@@ -340,6 +340,19 @@ struct Status {
   };
   std::vector<FailedTimers> failed_timers;  ///< sorted by command
 
+  /// A job (model/jobs.hpp) that is not done.
+  struct Job {
+    std::int64_t id = 0;
+    std::string command;
+    std::uint64_t rows_done = 0;
+    std::string timer = {};                   ///< an id with which `flotilla timers` cancels, retries or drops it
+    std::optional<std::string> failure = {};  ///< the error of its last step
+  };
+  /// The 20 oldest jobs. This and the next two are about two seconds old.
+  std::vector<Job> jobs;
+  std::uint64_t job_count = 0;
+  std::uint64_t lease_count = 0;
+
   /// A named token that expires within 14 days, and is in the last fifth of its lifetime.
   struct ExpiringToken {
     std::string name;

@@ -25,6 +25,7 @@
 // - a database has at most 1,000 tables
 // - the name and the arguments of a timer's command have at most 1 MiB, including a few bytes for each length
 // - the writes of one command have at most 1 GiB together, where each write counts as its key, its value and 256 bytes
+// - the pairs that the writes within a savepoint replace or remove have at most 128 MiB, counted in the same way
 //
 // A read with a key that is too long finds nothing. If the name of a table is not allowed, a ReadTxn finds an empty
 // table, and a command that uses the name fails.
@@ -73,6 +74,7 @@ inline constexpr std::size_t table_name_bytes_max = 255;
 inline constexpr std::size_t tables_max = 1000;
 inline constexpr std::size_t timer_bytes_max = std::size_t{1} << 20;
 inline constexpr std::size_t command_write_bytes_max = std::size_t{1} << 30;
+inline constexpr std::size_t savepoint_bytes_max = std::size_t{128} << 20;
 
 /// The time that commands see. The leader sets it for each command, so it is the same on all members, and it never
 /// decreases within one cluster.
@@ -130,6 +132,17 @@ class Owned {
 };
 using ReadTxnStateOwner = Owned<ReadTxnState>;
 
+/// What WriteTxn::savepoint() returns for a function that returns a T.
+template <class T>
+struct ResultFor {
+  using Type = Result<T>;
+};
+template <class T>
+requires std::is_same_v<typename T::error_type, Error>
+struct ResultFor<T> {
+  using Type = Result<typename T::value_type>;
+};
+
 /// Returns `start + span`, rounded up. Beyond about 146,000 years, it returns the first or the last LogTime.
 template <class Rep, class Period>
 constexpr LogTime add_safely(LogTime start, std::chrono::duration<Rep, Period> span) {
@@ -145,7 +158,9 @@ template <class R>
 struct CallOf;  // typed.hpp
 namespace model {
 class Feature;  // model/feature.hpp
-}
+template <class Message>
+class Topic;  // model/topic.hpp
+}  // namespace model
 
 using KeyValue = std::pair<std::string_view, std::string_view>;
 
@@ -513,6 +528,36 @@ class WriteTxn {
   /// Sends a message to all subscribers of `topic`, on every member (see feed.hpp). It is not stored. If the command
   /// fails, it is not sent.
   void notify(std::string_view topic, std::string_view message);
+  /// Does the same for a typed topic (model/topic.hpp).
+  template <class Message>
+  void notify(const model::Topic<Message>& topic, const std::type_identity_t<Message>& message) {
+    topic.send(*this, message);
+  }
+
+  /// Runs `part`, and undoes its writes, timers and messages if it returns an error or throws. Returns its value, or the error that it has
+  /// returned, or that a table or model::raise() has thrown. Other exceptions pass on. Savepoints can be nested.
+  ///
+  ///   const Result<void> stored = txn.savepoint([&] { users(txn).put(id, user); });
+  ///
+  /// The references that the part may have broken are checked at its end. A write that is not allowed at all (see WriteTable) still fails
+  /// the whole command.
+  template <class F>
+  [[nodiscard]] auto savepoint(F&& part) {
+    using Returned = std::remove_cvref_t<decltype(part())>;
+    using Outcome = typename detail::ResultFor<Returned>::Type;
+    std::optional<Outcome> outcome;
+    auto run = [&]() -> Result<void> {
+      if constexpr (std::is_void_v<Returned>) {
+        part();
+        outcome.emplace();
+      } else {
+        outcome.emplace(part());
+      }
+      return *outcome ? Result<void>() : fail(outcome->error());
+    };
+    const Result<void> kept = run_savepoint([](void* given) { return (*static_cast<decltype(run)*>(given))(); }, &run);
+    return kept ? std::move(*outcome) : Outcome(fail(kept.error()));
+  }
 
   /// Starts a timer, which runs a command once log time has reached `time`:
   ///
@@ -528,7 +573,7 @@ class WriteTxn {
   /// The result is discarded. If the timer's command fails, its writes are rolled back, and Options::log_sink gets a
   /// warning. The command may start a new timer itself. As long as a voter lacks the command, the timer waits.
   ///
-  /// Returns the id of the timer. To cancel it in a later command, store the id in a table. If the arguments exceed
+  /// Returns the id of the timer, for cancel(). A timer that may move or end early is easier with reschedule(). If the arguments exceed
   /// timer_bytes_max bytes in total, this throws, and the command fails with invalid_argument.
   Bytes schedule(LogTime time, std::string_view command, std::initializer_list<std::string_view> args);
   Bytes schedule(LogTime time, std::string_view command, std::span<const std::string_view> args);
@@ -574,6 +619,20 @@ class WriteTxn {
   /// Cancels a timer. Returns false if its command has run, or if the timer was already cancelled.
   bool cancel(std::string_view timer);
 
+  /// Starts a timer that has a key, and cancels the one that had this key before: `txn.reschedule_after("session/" + id, 1h, expire(id))`.
+  /// All commands share one set of keys. A key has any length, and is free again once its timer has run.
+  void reschedule(std::string_view key, LogTime time, std::string_view command, std::span<const std::string_view> args);
+  template <class Duration, class R>
+  void reschedule(std::string_view key, std::chrono::sys_time<Duration> time, const CallOf<R>& call) {
+    reschedule(key, detail::add_safely({}, time.time_since_epoch()), call.name, call.views());
+  }
+  template <class Rep, class Period, class R>
+  void reschedule_after(std::string_view key, std::chrono::duration<Rep, Period> span, const CallOf<R>& call) {
+    reschedule(key, detail::add_safely(time(), span), call.name, call.views());
+  }
+  /// Cancels the timer that has this key. Returns whether there was one.
+  bool unschedule(std::string_view key);
+
   /// Returns whether a feature (model/feature.hpp) is on at this log entry. All members and all replays get the same answer. If the
   /// program has not registered the feature, this throws, and the command fails with invalid_argument.
   bool has(const model::Feature& feature) const;
@@ -588,6 +647,9 @@ class WriteTxn {
   /// Returns the name of the token with which the command was called (model/tokens.hpp). It is in the log, so all members and
   /// replays see the same. It is empty for a timer, and for a caller with all rights, such as the application itself.
   std::string_view caller() const;
+
+ private:
+  Result<void> run_savepoint(Result<void> (*run)(void*), void* part);
 };
 
 }  // namespace flotilla

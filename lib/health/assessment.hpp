@@ -91,6 +91,7 @@ inline void name_new(Problems& problems, std::string_view kind, const Address& m
 void add_member_problems(const Assessment& facts, Problems& problems);
 /// Appends the failed steps to `problems`, and returns notes about the others.
 Problems judge_steps(const std::vector<Status::Step>& steps, Problems& problems);
+Problems describe_jobs(const Status& status);
 /// Returns a note for each feature that is off, or whose old branches the program still has. One that is off, although a
 /// program has no such branches, is a problem.
 Problems judge_features(const std::vector<MemberHealth>& members, Problems& problems);

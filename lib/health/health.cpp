@@ -360,6 +360,8 @@ Health assess_cluster(const std::vector<MemberAnswer>& answers, const Status& be
   name("migration");
   std::ranges::move(judge_features(health.members, problems), std::back_inserter(health.notes));
   name("feature");
+  std::ranges::move(describe_jobs(best), std::back_inserter(health.notes));
+  name("job");
   if (decision) health.notes.push_back(std::move(*decision));
   name("faulty_command");
   for (const Status::SuspendedCommand& suspended : best.suspended_commands)

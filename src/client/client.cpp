@@ -17,6 +17,7 @@
 #include "client/errands.hpp"
 #include "client/internal_calls.hpp"
 #include "client/issuer_rights.hpp"
+#include "client/lease_keeper.hpp"
 #include "client/protocol.hpp"
 #include "client/query_parts.hpp"
 #include "client/record.hpp"
@@ -98,6 +99,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   }
 
   void close() {
+    lease_keeper_.close();
     link_->close();
     std::map<std::uint64_t, Call> calls;
     std::vector<std::shared_ptr<Errand>> errands;
@@ -187,6 +189,8 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
 
   const ClientOptions& options() const { return options_; }
   const std::shared_ptr<client::IssuerRights>& issuer_rights() const { return issuer_rights_; }
+  client::LeaseKeeper& lease_keeper() { return lease_keeper_; }
+  Index index() const { return Index{index_.load()}; }
   bool forked() const { return forked_since(fork_generation_); }
   bool is_in_completion() const { return calls_port_.is_own_thread(); }
   bool is_own_thread() const {
@@ -329,6 +333,11 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     Call call = std::move(found->second);
     calls_.erase(found);
     if (result && call.has_sent_text && call.connection == connections_) known_signatures_.insert(call.signature->hash);
+    if (result && call.kind == Ask::command && result->size() >= sizeof(std::uint64_t)) {
+      const std::size_t size = result->size() - sizeof(std::uint64_t);
+      index_ = std::max(index_.load(), Decoder(std::string_view(*result).substr(size)).u64());
+      result->resize(size);
+    }
     lock.unlock();
     end(call, std::move(result), answered);
   }
@@ -449,6 +458,11 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   std::uint64_t connections_ = 0;  ///< so far
   bool ticking_ = false;
   bool closed_ = false;
+  std::atomic<std::uint64_t> index_ = 0;  ///< see Client::index(); only raised under the mutex
+  client::LeaseKeeper lease_keeper_{[this](const std::string& name, std::string_view argument, Done done) {
+                                      command(name, {&argument, 1}, std::move(done), {});
+                                    },
+                                    [this] { return is_in_completion(); }};
 };
 
 }  // namespace detail
@@ -743,12 +757,18 @@ Result<model::LiveQuery> Client::live_query(std::string_view name, std::vector<B
 Result<ClientSubscription> Client::subscribe(Subscribe what, ClientFeedHandler handler) {
   if (!impl_) return fail(moved_from());
   if (!handler) return fail(Errc::invalid_argument, "a subscription needs a handler");
-  if (!what.prefix.empty() && what.table.empty()) {
-    return fail(Errc::invalid_argument, "Subscribe::prefix needs a table; set Subscribe::table as well");
-  }
+  if (auto valid = client::check(what); !valid) return fail(valid.error());
   auto feed = std::make_shared<detail::RemoteFeed>(std::move(what), std::move(handler));
   if (auto started = impl_->start(feed); !started) return fail(started.error());
   return ClientSubscription(std::move(feed));
+}
+
+Result<KeptLease> Client::keep_alive(LeaseId lease, LeaseHandler handler) {
+  return impl_ ? impl_->lease_keeper().keep(lease, std::move(handler)) : fail(moved_from());
+}
+
+Index Client::index() const {
+  return impl_ ? impl_->index() : Index();
 }
 
 Result<void> Client::backup(const std::filesystem::path& path,

@@ -22,6 +22,7 @@
 #include "client/route.hpp"
 #include "files/file.hpp"
 #include "flotilla/client.hpp"
+#include "flotilla/detail/cause.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "state/copies/backup.hpp"
 
@@ -110,16 +111,22 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
   static constexpr Clock::time_point never = Clock::time_point::max();
   static constexpr std::chrono::milliseconds restart_pause{500};
 
+  bool awaits_contents() const { return !wanted_.from && client::wants_contents(wanted_); }
   void ask() {
     restart_at_ = never;
-    link_->stay(!wanted_.from);
+    link_->stay(awaits_contents());
+    // Only the last member that may have the changes gets the chance to send a reset.
+    const bool must_continue = (wanted_.from || wanted_.after) && refusals_ + 1 < link_->known().addresses.size();
+    awaits_start_ = wanted_.from_now && !wanted_.from && !wanted_.after;
     const auto [kind, body] =
-        client::with_signature(wanted_.signature, client::Ask::subscribe, client::encode(wanted_));
+        client::with_signature(wanted_.signature, client::Ask::subscribe, client::encode(wanted_, must_continue));
     link_->send(kind, {.id = 1}, body);
   }
   /// The handler may have taken only a part of the news, so it gets the whole content again.
   void restart(std::string_view why) {
     wanted_.from.reset();
+    owes_reset_ = wanted_.from_now = !client::wants_contents(wanted_);
+    wanted_.after.reset();
     restart_at_ = Clock::now() + restart_pause;
     log_line(log_sink_, LogLevel::error, "the handler of a subscription has thrown: {}. It continues with a reset",
              why);
@@ -131,6 +138,7 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
     Decoder in(frame.body.view());
     if (frame.type == client::answer_frame) {
       const Result<Bytes> answer = client::decode_result(in);
+      if (!answer && cause_of(answer.error()).has(Cause::missed_changes)) ++refusals_;
       if (!answer) model::is_denied(answer.error()) ? deny(answer.error()) : link_->leave(answer.error());
     }
     if (frame.type != client::news_frame || restart_at_.load() != never) return;
@@ -140,10 +148,14 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
     if (ended_) return;
     if (news.position.index) wanted_.from = news.position;
     if (news.reset && !news.position.index) wanted_.from.reset();  // until the whole content has arrived
-    link_->stay(!wanted_.from);                                    // another member would begin the content again
+    link_->stay(awaits_contents());                                // another member would begin the content again
+    refusals_ = 0;
+    const bool is_reset = std::exchange(owes_reset_, false) || news.reset;
+    const bool is_start = std::exchange(awaits_start_, false);
+    if (news.only_advances && !is_reset && !is_start) return;
     caller_ = std::this_thread::get_id();
     try {
-      handler_({.position = news.position, .reset = news.reset, .events = news.events});
+      handler_({.position = news.position, .reset = is_reset, .events = news.events});
     } catch (const std::exception& thrown) {
       restart(thrown.what());
     } catch (...) {
@@ -153,6 +165,9 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
   }
 
   Subscribe wanted_;
+  std::size_t refusals_ = 0;   ///< of members that lack the changes, since the last news
+  bool awaits_start_ = false;  ///< the handler learns when a subscription from now has begun
+  bool owes_reset_ = false;    ///< the next member will not know that changes were missed
   ClientFeedHandler handler_;
   std::mutex running_;  ///< held while the handler runs
   std::atomic<std::thread::id> caller_;

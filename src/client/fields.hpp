@@ -115,6 +115,15 @@ void visit_fields(T& journal, Visit&& visit) {
   visit("backup_time", journal.backup_time);
 }
 
+template <Is<Status::Job> T, class Visit>
+void visit_fields(T& job, Visit&& visit) {
+  visit("id", job.id);
+  visit("command", job.command);
+  visit("rows_done", job.rows_done);
+  visit("timer", job.timer);
+  visit("failure", job.failure);
+}
+
 template <Is<Status::Consumer> T, class Visit>
 void visit_fields(T& consumer, Visit&& visit) {
   visit("name", consumer.name);
@@ -234,6 +243,9 @@ void visit_fields(T& status, Visit&& visit) {
   visit("slow_command", status.slow_command);
   visit("slow_entry", status.slow_entry);
   visit("suspended_commands", status.suspended_commands);
+  visit("jobs", status.jobs);
+  visit("job_count", status.job_count);
+  visit("lease_count", status.lease_count);
 }
 
 template <Is<Distribution> T, class Visit>

@@ -1,12 +1,19 @@
 #include "client/protocol.hpp"
+#include <fmt/format.h>
+
 #include "client/frame_stream.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "net/wire/hello.hpp"
 
 namespace flotilla::client {
 namespace {
+
+/// The feed compares each change of their tables with all of them.
+constexpr std::size_t subscribed_names_max = 1000;
+constexpr std::uint8_t advance_kind = 2;
 
 void encode(const FeedPosition& position, Encoder& out) {
   out.u64(position.cluster_id.high).u64(position.cluster_id.low).u64(position.index.value).u64(position.digest);
@@ -116,21 +123,56 @@ Result<model::Answer<Bytes>> decode_answer(const Result<Bytes>& bytes) {
   return model::Answer<Bytes>{Bytes(in.rest()), index};
 }
 
-std::string encode(const Subscribe& wanted) {
+std::string encode(const Subscribe& wanted, bool must_continue) {
   std::string bytes;
   Encoder out(bytes);
   out.bytes(wanted.table).bytes(wanted.prefix).bytes(wanted.topic).u8(wanted.from.has_value());
   if (wanted.from) encode(*wanted.from, out);
+  out.u8(wanted.after.has_value()).u64(wanted.after.value_or(Index()).value);
+  out.u8(wanted.from_now).u8(wanted.keys_only).u8(must_continue);
+  out.u32(static_cast<std::uint32_t>(wanted.ranges.size()));
+  for (const KeyRange& range : wanted.ranges)
+    out.bytes(range.table).bytes(range.low).u8(range.high.has_value()).bytes(range.high.value_or(""));
+  out.u32(static_cast<std::uint32_t>(wanted.topics.size()));
+  for (const std::string& topic : wanted.topics) out.bytes(topic);
   return bytes;
 }
 
-Subscribe decode_subscribe(Decoder& in) {
+Subscribe decode_subscribe(Decoder& in, bool& must_continue) {
   Subscribe wanted;
   wanted.table = in.bytes();
   wanted.prefix = in.bytes();
   wanted.topic = in.bytes();
   if (in.u8() != 0) wanted.from = decode_position(in);
+  const bool has_index = in.u8() != 0;
+  if (const Index after{in.u64()}; has_index) wanted.after = after;
+  wanted.from_now = in.u8() != 0;
+  wanted.keys_only = in.u8() != 0;
+  must_continue = in.u8() != 0;
+  for (std::uint32_t left = in.u32(); left > 0 && in.ok() && wanted.ranges.size() <= subscribed_names_max; --left) {
+    KeyRange& range = wanted.ranges.emplace_back(std::string(in.bytes()));
+    range.low = in.bytes();
+    const bool has_end = in.u8() != 0;
+    if (const std::string_view high = in.bytes(); has_end) range.high = high;
+  }
+  for (std::uint32_t left = in.u32(); left > 0 && in.ok() && wanted.topics.size() <= subscribed_names_max; --left)
+    wanted.topics.emplace_back(in.bytes());
   return wanted;
+}
+
+Result<void> check(const Subscribe& wanted) {
+  if (!wanted.prefix.empty() && wanted.table.empty())
+    return fail(Errc::invalid_argument, "Subscribe::prefix needs a table; set Subscribe::table as well");
+  if (wanted.ranges.size() + wanted.topics.size() > subscribed_names_max)
+    return fail(Errc::invalid_argument,
+                fmt::format("a subscription has at most {} ranges and topics", subscribed_names_max));
+  const auto is_wrong = [](const KeyRange& range) {
+    return range.table.empty() || (range.high && *range.high < range.low);
+  };
+  if (std::ranges::any_of(wanted.ranges, is_wrong))
+    return fail(Errc::invalid_argument,
+                "each of Subscribe::ranges needs a table, and its end must not be below its beginning");
+  return {};
 }
 
 std::string encode_events_head(const FeedPosition& position, bool reset, std::size_t count) {
@@ -138,6 +180,14 @@ std::string encode_events_head(const FeedPosition& position, bool reset, std::si
   Encoder out(bytes);
   encode(position, out);
   out.u8(reset).u32(static_cast<std::uint32_t>(count));
+  return bytes;
+}
+
+std::string encode_advance(const FeedPosition& position) {
+  std::string bytes;
+  Encoder out(bytes);
+  encode(position, out);
+  out.u8(advance_kind).u32(0);
   return bytes;
 }
 
@@ -154,7 +204,9 @@ void encode(const Event& event, std::string& to) {
 NewsFrame decode_news(Decoder& in) {
   NewsFrame news;
   news.position = decode_position(in);
-  news.reset = in.u8() != 0;
+  const std::uint8_t kind = in.u8();
+  news.reset = kind == 1;
+  news.only_advances = kind == advance_kind;
   for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
     Event event;
     event.index.value = in.u64();

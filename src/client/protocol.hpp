@@ -182,16 +182,25 @@ WantedQuery decode_query(Decoder& in);
 std::string encode(const model::Answer<Bytes>& answer);
 Result<model::Answer<Bytes>> decode_answer(const Result<Bytes>& bytes);
 
-std::string encode(const Subscribe& wanted);
-Subscribe decode_subscribe(Decoder& in);
+/// `must_continue`: the member is to refuse with the cause missed_changes instead of sending a reset.
+std::string encode(const Subscribe& wanted, bool must_continue = false);
+Subscribe decode_subscribe(Decoder& in, bool& must_continue);
+/// Error: invalid_argument, if no member would accept it.
+Result<void> check(const Subscribe& wanted);
+/// Whether a reset has the contents of the tables.
+inline bool wants_contents(const Subscribe& wanted) {
+  return !wanted.from_now && !wanted.after;
+}
 
 /// The news of a subscription, as one frame.
 struct NewsFrame {
   FeedPosition position;
   bool reset = false;
-  std::vector<Event> events;  ///< their views point into the decoded bytes
+  bool only_advances = false;  ///< nothing that the client wants has changed up to the position
+  std::vector<Event> events;   ///< their views point into the decoded bytes
 };
 std::string encode_events_head(const FeedPosition& position, bool reset, std::size_t count);
+std::string encode_advance(const FeedPosition& position);
 void encode(const Event& event, std::string& to);
 NewsFrame decode_news(Decoder& in);
 

@@ -7,6 +7,15 @@
 
 namespace flotilla {
 
+KeyRange KeyRange::with_prefix(std::string table, std::string_view prefix) {
+  KeyRange range{std::move(table), Bytes(prefix)};
+  const std::size_t last = prefix.find_last_not_of('\xff');
+  if (last == std::string_view::npos) return range;
+  char& raised = range.high.emplace(prefix.substr(0, last + 1)).back();
+  raised = static_cast<char>(static_cast<unsigned char>(raised) + 1);
+  return range;
+}
+
 ClientSubscription::ClientSubscription(std::shared_ptr<detail::RemoteFeed> feed) : feed_(std::move(feed)) {}
 ClientSubscription& ClientSubscription::operator=(ClientSubscription&& other) noexcept {
   if (this != &other) {

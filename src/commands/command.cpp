@@ -111,7 +111,7 @@ Commands& Commands::insert(std::string name, unsigned version, Version added) {
   rest_->registrations[command_label(at->first, version)] = ++count;
   rest_->declarations.table_commands.erase(at->first);
   // Each declaration adds the hidden commands that it needs.
-  if (!is_new && !is_hidden(*this, at->first) && rest_->wrong.empty()) {
+  if (!is_new && !is_hidden(*this, at->first) && !is_holders_command(at->first) && rest_->wrong.empty()) {
     rest_->wrong = fmt::format(
         "the command '{}' is registered twice. Give one of them another name or version, or pass "
         "it to Commands::replace()",

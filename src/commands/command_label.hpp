@@ -27,6 +27,25 @@ inline bool is_tokens_command(std::string_view name) {
 /// Changes the rows of durable consumers. A program has it if it adds model::consumers.
 inline constexpr std::string_view consumers_command = "__consumers";
 
+/// A program has these three if it adds model::leases. Holders call the first two. The third is a timer that ends the expired ones.
+inline constexpr std::string_view renew_leases_command = "flotilla:renew_leases";
+inline constexpr std::string_view end_lease_command = "flotilla:end_lease";
+inline constexpr std::string_view lease_clock_command = "__lease_clock";
+inline bool is_holders_command(std::string_view name) {
+  return name == renew_leases_command || name == end_lease_command;
+}
+
+/// A typed topic is registered as a query that nobody runs, whose name has this prefix, and whose result is a message. So clients with
+/// other types get its messages as they get results.
+inline constexpr std::string_view topic_prefix = "__topic ";
+inline std::string query_of_topic(std::string_view topic) {
+  return std::string(topic_prefix).append(topic);
+}
+/// Whether the application has chosen the name and the types of this query.
+inline bool is_applications_query(std::string_view name) {
+  return !name.starts_with("__") || name.starts_with(topic_prefix);
+}
+
 /// Commit transactions. A program has them if it has a writable table. The second one adds no data.
 inline constexpr std::string_view transaction_command = "__transaction";
 inline constexpr std::string_view transaction_removal_command = "__transaction_remove";

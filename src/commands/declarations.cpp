@@ -181,7 +181,7 @@ std::string find_wrong(const detail::Declarations& declarations) {
   for (const auto& [name, query] : declarations.queries) {
     if (!query->run) return fmt::format("the query {} has no function", in_quotes(name));
     const bool is_reserved =
-        name.starts_with("__") && name != sql_query && !(declarations.has_tokens && name == tokens_query);
+        !is_applications_query(name) && name != sql_query && !(declarations.has_tokens && name == tokens_query);
     if (name.empty() || name.size() > Commands::name_bytes_max || is_reserved) {
       return fmt::format("a query is named {}, but a name has 1 to {} bytes, and does not begin with \"__\"",
                          in_quotes(name), Commands::name_bytes_max);
@@ -261,7 +261,7 @@ bool changes_schema(const Commands& commands, std::string_view name) {
 bool is_hidden(const Commands& commands, std::string_view name) {
   const detail::Declarations& declared = detail::Declarations::of(commands);
   return changes_schema(commands, name) || name == "flotilla:import_sequences" || is_feature_command(name) ||
-         (is_tokens_command(name) && declared.has_tokens) ||
+         name == lease_clock_command || (is_tokens_command(name) && declared.has_tokens) ||
          (is_transaction_command(name) && !declared.writable.empty()) ||
          (name == consumers_command && declared.has_consumers);
 }

@@ -37,7 +37,7 @@ Json describe_interface(const Commands& program) {
   }
   const detail::Declarations& declared = detail::Declarations::of(program);
   for (const auto& [name, query] : declared.queries) {
-    if (!name.starts_with("__")) all["queries"][name] = signature(FunctionKind::query, name);
+    if (is_applications_query(name)) all["queries"][name] = signature(FunctionKind::query, name);
   }
   for (const auto& [name, table] : declared.tables) {
     if (!table->is_dropped && table->moves_to.empty() && !name.starts_with("flotilla:"))

@@ -9,6 +9,7 @@
 namespace flotilla {
 
 std::string function_in_words(FunctionKind kind, std::string_view name) {
+  if (name.starts_with(topic_prefix)) return fmt::format("the topic '{}'", name.substr(topic_prefix.size()));
   return kind == FunctionKind::query ? fmt::format("the query '{}'", name) : command_in_words(name);
 }
 
@@ -31,7 +32,7 @@ ProgramSignatures ProgramSignatures::of(const Commands& program) {
     }
   }
   for (const auto& [name, query] : detail::Declarations::of(program).queries) {
-    if (!name.starts_with("__") && query->types && !query->types->signature.empty())
+    if (is_applications_query(name) && query->types && !query->types->signature.empty())
       all.queries.emplace(name, query->types->signature);
   }
   return all;

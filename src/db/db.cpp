@@ -205,6 +205,10 @@ Result<Subscription> DB::subscribe(Subscribe what, FeedHandler handler) {
   return impl_ ? impl_->subscribe(std::move(what), std::move(handler)) : fail(moved_from());
 }
 
+Result<KeptLease> DB::keep_alive(LeaseId lease, LeaseHandler handler) {
+  return impl_ ? impl_->lease_keeper().keep(lease, std::move(handler)) : fail(moved_from());
+}
+
 std::future<Result<Index>> DB::barrier(CallOptions call) {
   if (!impl_) return already<Index>(moved_from());
   auto promise = std::make_shared<std::promise<Result<Index>>>();

@@ -21,6 +21,7 @@
 #include "base/log_sink.hpp"
 #include "base/output.hpp"
 #include "base/printable.hpp"
+#include "client/protocol.hpp"
 #include "commands/command_label.hpp"
 #include "datadir/interruption.hpp"
 #include "datadir/test_copy.hpp"
@@ -239,7 +240,7 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
                               .end_process = [&options](const Error& why) { end_process(options.log_sink, why); }});
   });
   if (!secrets_.expired()) watch_credentials();
-  if (declarations_.has_tokens) watch_tokens(std::chrono::seconds(1));
+  if (declarations_.has_tokens) watch_tables(std::chrono::seconds(1));
   return started;
 }
 
@@ -271,17 +272,19 @@ void DbImpl::watch_credentials() {
   });
 }
 
-void DbImpl::watch_tokens(Duration pause) {
+void DbImpl::watch_tables(Duration pause) {
   later(pause, [this] {
     threads_->apply.post([this] {
       const auto begun = std::chrono::steady_clock::now();
       auto found = db::find_expiring_tokens(member_->storage().store(), agreed_time()->now().earliest);
+      auto work = db::find_background_work(member_->storage().store());
       // Commands wait meanwhile, so the searches of very many tokens are rarer.
       const auto pause_after =
           std::min<Duration>(1000 * (std::chrono::steady_clock::now() - begun), std::chrono::minutes(1));
-      watch_tokens(std::max<Duration>(std::chrono::seconds(2), pause_after));
-      const std::lock_guard lock(tokens_mutex_);
+      watch_tables(std::max<Duration>(std::chrono::seconds(2), pause_after));
+      const std::lock_guard lock(watched_mutex_);
       expiring_tokens_ = std::move(found);
+      background_work_ = std::move(work);
     });
   });
 }
@@ -306,6 +309,12 @@ void DbImpl::submit(std::string_view name, std::span<const std::string_view> arg
                     const CallOptions& call, std::uint64_t until) {
   if (auto refused = refuse()) return done(fail(std::move(*refused)));
   ++commands_passed;
+  if (name == renew_leases_command && renewals_.take(args, done, call.caller)) return;
+  send(name, args, std::move(done), call, until);
+}
+
+void DbImpl::send(std::string_view name, std::span<const std::string_view> args, member::Done done,
+                  const CallOptions& call, std::uint64_t until) {
   if (!call.caller.name().empty()) return command_for(call, name, args, std::move(done), until);
   member_->command(name, args, std::move(done), call, until);
 }
@@ -408,9 +417,7 @@ void DbImpl::checkpoint(Done done) {
 Result<Subscription> DbImpl::subscribe(Subscribe wanted, FeedHandler handler) {
   if (auto refused = refuse()) return fail(std::move(*refused));
   if (!handler) return fail(Errc::invalid_argument, "a subscription needs a handler");
-  if (!wanted.prefix.empty() && wanted.table.empty()) {
-    return fail(Errc::invalid_argument, "Subscribe::prefix needs a table; set Subscribe::table as well");
-  }
+  if (auto valid = client::check(wanted); !valid) return fail(valid.error());
   // A member that is closing drops the handler at once. Its destructor must not run under the lock.
   const auto shared = std::make_shared<FeedHandler>(std::move(handler));
   const std::lock_guard lock(last_mutex_);
@@ -432,8 +439,11 @@ Status DbImpl::status() const {
     status = last_ ? last_->status : member_->status();
   }
   {
-    const std::lock_guard lock(tokens_mutex_);
+    const std::lock_guard lock(watched_mutex_);
     status.expiring_tokens = expiring_tokens_;
+    status.jobs = background_work_.jobs;
+    status.job_count = background_work_.job_count;
+    status.lease_count = background_work_.lease_count;
   }
   stop_notice_.report(status);
   add_memory(status);
@@ -472,6 +482,7 @@ Result<void> DbImpl::close() {
   const std::lock_guard closing(close_mutex_);
   if (std::exchange(closed_, true)) return {};
   preload_.reset();
+  lease_keeper_.close();
   transfer_leadership();
   const Error why(Errc::shutting_down, "the database was closed");
   if (waiting_calls_) waiting_calls_->stop();

@@ -14,10 +14,14 @@
 
 #include "base/fork.hpp"
 #include "client/issuer_rights.hpp"
+#include "client/lease_keeper.hpp"
+#include "commands/command_label.hpp"
+#include "db/background_work.hpp"
 #include "db/clients/stop_notice.hpp"
 #include "db/json_callers.hpp"
 #include "db/open/preload.hpp"
 #include "db/queries/queries.hpp"
+#include "db/renewals.hpp"
 #include "db/threads/job_queue.hpp"
 #include "db/threads/thread_executor.hpp"
 #include "db/tokens/end_users.hpp"
@@ -56,6 +60,8 @@ class DbImpl {
   Result<ReadTxn> read_local();
   /// Returns the log time of the newest applied entry, or 0 if the member no longer works.
   std::uint64_t applied_time();
+  /// It includes each command that has been answered.
+  Index applied_index() const { return member_->storage().store().applied_index(); }
   std::optional<Error> unverified() const { return member_->unverified(); }
   /// Set while this member lacks its data, or has not regained it after a reboot.
   std::optional<Error> unreadable() const { return member_->storage().store().unreadable(); }
@@ -90,6 +96,7 @@ class DbImpl {
   std::vector<Recent> history() const;
   bool is_leader() const { return !forked() && member_->is_leader(); }
   std::optional<MemberInfo> leader() const { return forked() ? std::nullopt : member_->leader(); }
+  client::LeaseKeeper& lease_keeper() { return lease_keeper_; }
   db::StopNotice& stop_notice() { return stop_notice_; }
   DB& pinned() { return pinned_; }
   StreamMux& streams() { return *streams_; }
@@ -141,12 +148,14 @@ class DbImpl {
 
   Result<void> run(std::shared_ptr<net::SecretFile> secrets);
   Result<void> wait_until_applied(db::Cancellation& cancellation);
+  void send(std::string_view name, std::span<const std::string_view> args, member::Done done, const CallOptions& call,
+            std::uint64_t until = 0);
   void command_for(const CallOptions& call, std::string_view name, std::span<const std::string_view> args,
                    member::Done done, std::uint64_t until);
   Result<void> check_texts(std::string_view name, std::span<const std::string_view> args,
                            const TypeSignature* signature) const;
   void watch_credentials();
-  void watch_tokens(Duration pause);
+  void watch_tables(Duration pause);
   void transfer_leadership();
   void finish_calls(const Error& why);
   void fail_stop(const Error& error);
@@ -179,8 +188,16 @@ class DbImpl {
   bool closed_ = false;                       // guarded by close_mutex_
   mutable std::mutex last_mutex_;             // keeps status() and metrics() from running during Member::close()
   std::optional<member::Member::Last> last_;  // set by close(); guarded by last_mutex_
-  mutable std::mutex tokens_mutex_;
-  std::vector<Status::ExpiringToken> expiring_tokens_;  // guarded by tokens_mutex_
+  mutable std::mutex watched_mutex_;          // guards the next two
+  std::vector<Status::ExpiringToken> expiring_tokens_;
+  db::BackgroundWork background_work_;
+  db::Renewals renewals_{[this](std::string_view ids, const CallOptions& call, Completion done) {
+    send(renew_leases_command, {&ids, 1}, member::Done(std::move(done)), call);
+  }};
+  client::LeaseKeeper lease_keeper_{[this](const std::string& name, std::string_view argument, Completion done) {
+                                      submit(name, {&argument, 1}, member::Done(std::move(done)), {});
+                                    },
+                                    [this] { return forked() || would_block_itself(); }};
 };
 
 struct DbAccess {

@@ -61,12 +61,11 @@ Result<void> set_time_back(files::FileSystem& files, const std::filesystem::path
   };
 
   const auto move_timer = [&](const Rows& rows, const std::string& key, const std::string& call) {
-    if (!should_move(Decoder(call).bytes())) return 0;
     const std::string_view id = std::string_view(key).substr(timer_prefix.size());
-    const std::size_t time_end = timer_prefix.size() + sizeof span;
-    const std::string moved = timer_key(earlier(due_time(id)), Index{}, 0).substr(0, time_end) + key.substr(time_end);
-    const int code = rows.remove(key);
-    return code != 0 ? code : rows.put(moved, call);
+    const bool is_of_library = number_of(TimerOwner::job, id) || number_of(TimerOwner::lease, id);
+    if (!is_of_library && !should_move(Decoder(call).bytes())) return 0;
+    const int code = remove_timer(rows, id);
+    return code != 0 ? code : put_timer(rows, tagged_timer_id(earlier(due_time(id)), id.substr(sizeof span)), call);
   };
   const auto move_request = [&](const Rows& rows, const std::string& key, const std::string& value) {
     auto request = decode_request(value);

@@ -17,7 +17,7 @@ if not get_option('examples')
 endif
 bench = {'include_directories': include_directories('.', '../../examples'), 'build_by_default': false}
 
-foreach name : ['cascade', 'distance', 'import', 'journal', 'queries', 'transactions', 'verification']
+foreach name : ['background', 'cascade', 'distance', 'import', 'journal', 'queries', 'transactions', 'verification']
   executable(name, name + '.cpp', dependencies: flotilla_dep, kwargs: bench)
 endforeach
 executable('sql', 'sql.cpp', dependencies: [flotilla_dep, sqlite_dep], kwargs: bench)

@@ -263,6 +263,15 @@ void add_plans(Commands& commands) {
   });
 }
 
+void add_leases(Commands& commands) {
+  static constexpr Command<void(LeaseId)> expire{"expire"};
+  commands.add(model::leases).add(Command<bool(LeaseId)>{"revoke"}, model::end_lease);
+  commands.add(expire, [](WriteTxn& txn, LeaseId lease) { txn.table("expired").put(std::to_string(lease), "yes"); });
+  commands.add(Command<LeaseId(int)>{"grant"}, [](WriteTxn& txn, int seconds) {
+    return model::grant_lease(txn, std::chrono::seconds(seconds), expire);
+  });
+}
+
 /// While its timer runs, a step keeps to its pace. A negative pause ends it.
 void add_ticks(Commands& commands) {
   commands.add("tick", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
@@ -301,6 +310,7 @@ int main(int count, char** arguments) {
     add_users<plain_users>(commands);
   }
   add_ticks(commands);
+  if (is_version("leases")) add_leases(commands);
   if (is_version("timers")) add_plans(commands);
   commands.add(things, words)
       .add(model::import_into(things))

@@ -14,6 +14,8 @@
 #   tpcc          Run the workload of examples/tpcc on SQLite, on hand-made indexes and on declared ones, for about three
 #                 minutes. Flags: --rounds, --milliseconds (of a round), --warehouses, --items, --customers, --directory.
 #                 With `--compare references`, measure what its foreign keys cost.
+#   background    Measure calls beside a job, the processor time for 100,000 leases next to etcd's, and a watch through 100 killed
+#                 members. This takes about ten minutes. Arguments: any of jobs, leases and watch.
 #   cascade       Time cascades that remove 10,000 and 100,000 rows. This takes about half a minute.
 #   verification  Time the first start of a new build with 1 and 10 million rows, and a further start. This takes about
 #                 three minutes and 3 GB of disk. Flags: --rows (of the smaller size), --rounds, --directory.
@@ -77,6 +79,11 @@ bench_browser() {
     FLOTILLA_PROGRAM=$PWD/build/release/$cli AUCTION=$PWD/build/release/examples/auction exec node tests/page/bench.mjs
 }
 
+bench_background() {
+  install_servers etcd-server etcd-client &&
+    build release tests/bench/background && exec tests/bench/background.py build/release/tests/bench/background "$@"
+}
+
 bench_accept() {
   local commit
   commit=$(git rev-parse "$(awk 'END { print $2 }' tests/release/commits.txt)")
@@ -94,7 +101,7 @@ bench_watchers() {
 bench_manual() {
   local words status=0
   for words in '--rounds 3' 'domain --rows all' 'tpcc --rounds 5 --milliseconds 1000' \
-    'tpcc --compare references --rounds 5 --milliseconds 1000' cascade verification transactions cliffs sql 'sql --memory 600000' \
+    'tpcc --compare references --rounds 5 --milliseconds 1000' background cascade verification transactions cliffs sql 'sql --memory 600000' \
     'queries --rounds 5' browser import typed_files journal; do
     say "== bench $words"
     # shellcheck disable=SC2086  # several words
@@ -107,7 +114,7 @@ install_missing "${library_packages[@]}"
 case ${1:-} in
   '') bench_manual ;;
   -*) build_peers && exec "${compare[@]}" "$@" ;;
-  accept | browser | domain | watchers) "bench_$1" "${@:2}" ;;
+  accept | background | browser | domain | watchers) "bench_$1" "${@:2}" ;;
   compile) exec tests/bench/compile_time.py "${@:2}" ;;
   footprint) build release packaging/libflotilla-c.so.1 && exec tests/install/footprint.py build/release ;;
   *)

@@ -23,6 +23,7 @@
 #   install         Builds from a git URL, of the core and of everything. Run it after a change to the build.
 #   containers      The Compose and Kubernetes files, and the Helm chart.
 #   redis-clients   Redis' own tests, and programs that use Redis. Run it after a change to the Redis server.
+#   namespace       Programs on a mount of the example file system, through killed leaders. It needs root, libfuse3-dev, attr and rsync.
 #   upgrades        One cluster under load, from release 1.0.0 through each later one to this build.
 #   limits          Each size of docs/limits.md, at its limit and beyond it. Run it after a change to a limit.
 #   sources         The linters and their test, the workflows, the documentation site, and each source compiled alone.

@@ -6,7 +6,7 @@ test('docs_reference', find_program('reference.py'), suite: 'style')
 # The command-line reference matches the program's help.
 test('docs_cli', find_program('cli_reference.py'), args: flotilla_program, suite: 'system')
 # The code of the guides that is not part of an example.
-test('docs_guide', executable('test_guide', 'guide_test.cpp', 'queries_guide_test.cpp', 'tables_guide_test.cpp',
+test('docs_guide', executable('test_guide', 'background_guide_test.cpp', 'guide_test.cpp', 'queries_guide_test.cpp', 'tables_guide_test.cpp',
   dependencies: [flotilla_testing_dep, test_dep],
   include_directories: include_directories('../../examples/bank')), suite: 'system', timeout: 60)
 # The terminal sessions on these pages, which also run the examples.

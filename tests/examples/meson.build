@@ -24,4 +24,5 @@ test('tpcc', tpcc_test, args: '-tse=tpcc.processes', suite: 'unit', timeout: 120
 test('tpcc_processes', tpcc_test, args: '-ts=tpcc.processes', env: {'TPCC_PROGRAM': tpcc_program.full_path()},
   depends: tpcc_program, suite: 'process', timeout: 120)
 test('tpcc_lines', find_program('tpcc_lines.sh'), suite: 'style')
+test('namespace', ladder['namespace_test'], suite: 'unit', timeout: 120)
 test('conduit', find_program('conduit_test.py'), args: ladder['conduit'], suite: 'process', timeout: 240)

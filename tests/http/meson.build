@@ -25,6 +25,9 @@ test('typescript_order', find_program('../typescript/run.sh'), args: 'order_test
 test('typescript_transactions', find_program('../typescript/run.sh'), args: 'transactions_test.mjs',
   env: program + {'DECLARED_TABLES': declared_tables.full_path(), 'TEST_NPM': 'tests/typescript'},
   depends: [flotilla_program, declared_tables], suite: ['system', 'release'], timeout: 300)
+test('typescript_leases', find_program('../typescript/run.sh'), args: 'leases_test.mjs',
+  env: program + {'DECLARED_TABLES': declared_tables.full_path(), 'TEST_NPM': 'tests/typescript'},
+  depends: [flotilla_program, declared_tables], suite: ['system', 'release'], timeout: 300)
 test('proxy', find_program('../typescript/run.sh'), args: 'proxy_test.mjs', env: program + {'AUCTION': ladder['auction'].full_path(),
     'TEST_APT': 'nginx', 'TEST_NPM': 'tests/typescript'},
   depends: [flotilla_program, ladder['auction']], suite: ['system', 'release'], timeout: 300)

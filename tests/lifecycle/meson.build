@@ -1,6 +1,6 @@
 # The life of an application, compared with a model of what its data means. main.cpp has the rules.
 lifecycle_sources = files('main.cpp', 'releases.cpp', 'story.cpp', 'table_part.cpp', 'world.cpp')
-foreach feature : ['alternatives', 'branches', 'clients', 'crashes', 'damage', 'dependents', 'enumerators', 'exports', 'failed_timers', 'fields', 'history',
+foreach feature : ['alternatives', 'background', 'branches', 'clients', 'crashes', 'damage', 'dependents', 'enumerators', 'exports', 'failed_timers', 'fields', 'history',
     'indexes', 'layouts', 'live_queries', 'moves', 'nested_types', 'numbers', 'paging', 'parameters', 'rules', 'sequences',
     'sorted_runs', 'tables', 'tokens', 'field_edits', 'warehouse', 'table_files', 'transactions']
   lifecycle_sources += files('features' / feature + '.cpp')

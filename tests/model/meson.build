@@ -7,12 +7,15 @@ model_tests = {
   'field_edits': ['auto_migrate_test.cpp', 'cascades_test.cpp', 'edits_test.cpp', 'empty_tables_test.cpp'],
   'schema_derived': ['derived_test.cpp', 'outliving_test.cpp'],
   'callers': ['callers_test.cpp', 'features_test.cpp'],
+  'background': ['background_test.cpp', 'savepoints_test.cpp'],
 }
 foreach name, sources : model_tests
   test(name, executable('test_' + name, sources, dependencies: [flotilla_testing_dep, member_dep, test_dep, sqlite_dep]),
     suite: 'unit', timeout: 120)
 endforeach
 test('old_clients', executable('test_old_clients', 'old_clients_test.cpp', dependencies: [servers_dep, test_dep]),
+  suite: ['unit', 'threads', 'asan'], timeout: 120)
+test('holders', executable('test_holders', 'holders_test.cpp', dependencies: [servers_dep, test_dep]),
   suite: ['unit', 'threads', 'asan'], timeout: 120)
 sql_tests = files('../lib/sql/columns_test.cpp', '../lib/sql/differential_test.cpp', '../lib/sql/safety_test.cpp')
 model_calls = executable('test_model_calls', 'calls_test.cpp', 'queries_test.cpp', 'shared_runs_test.cpp', 'tokens_test.cpp',

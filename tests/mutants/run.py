@@ -112,6 +112,8 @@ def checks(seeds):
         Check("field_edits", "tests/model/test_field_edits"),
         Check("callers", "tests/model/test_callers"),
         Check("old_clients", "tests/model/test_old_clients", times=2),
+        Check("background", "tests/model/test_background"),
+        Check("holders", "tests/model/test_holders", times=2),
         Check("table_file", "tests/model/test_table_file"),
         Check("verifying", "tests/db/test_verifying", times=2),
         Check("model_calls", "tests/model/test_model_calls", times=2),

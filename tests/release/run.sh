@@ -11,7 +11,7 @@ history=tests/release/extended.txt
 budgets=(records=1 tests=53 upgrade=8 tsan=20 seeds=3 lifecycle=6 crash=3 chaos=6 fuzz=14)
 stages=("${budgets[@]%=*}")
 ports=(port-debian14 port-newest port-libcxx port-musl port-aarch64)
-extended=(asan install containers redis-clients upgrades limits sources soak mutants "${ports[@]}")
+extended=(asan install containers redis-clients namespace upgrades limits sources soak mutants "${ports[@]}")
 
 # A failure can be repeated after its fix, and each version still tries other seeds.
 seed=$(sed -n "s/^  version: '\(.*\)',/\1/p" meson.build | cksum | cut -c 1-8)
@@ -42,6 +42,7 @@ run() {
     install) ./dev package --core && ./dev package --from-source ;;
     containers) ./dev test --preset release containers ;;
     redis-clients) ./dev test --redis-clients --preset release ;;
+    namespace) ./dev examples && examples/namespace/check.sh build/quick/examples docs ;;
     upgrades) ./dev upgrade "${releases[@]}" ;;
     limits) ./dev test --preset release limits ;;
     sources) ./dev lint && tests/lint_test.sh && ./dev lint --workflows && ./dev docs && ./dev build clang ;;

@@ -42,6 +42,7 @@ enum class Cause : std::uint8_t {
   withheld,            ///< the error is meant for an end user, and the member's log has its details
   other_types,   ///< the caller has declared types that the member's program cannot convert, so the call was not logged
   newer_caller,  ///< together with other_types: the caller has something that the program of another member may have
+  missed_changes,  ///< the member no longer has the changes with which a subscription wants to continue
 };
 
 inline CauseSet operator|(CauseSet some, CauseSet others) {

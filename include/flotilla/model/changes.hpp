@@ -21,11 +21,30 @@
 
 namespace flotilla::model {
 
+/// Where a typed subscription begins: at a FeedPosition, after an Index, or `from_now`. See Subscribe. Default: with the present rows.
+struct Start {
+  constexpr Start() = default;
+  constexpr Start(std::nullopt_t) {}                                                // NOLINT: meant to be implicit
+  constexpr Start(const FeedPosition& position) : from(position) {}                 // NOLINT
+  constexpr Start(const std::optional<FeedPosition>& position) : from(position) {}  // NOLINT
+  constexpr Start(Index index) : after(index) {}                                    // NOLINT
+
+  std::optional<FeedPosition> from = {};
+  std::optional<Index> after = {};
+  bool is_now = false;
+};
+inline constexpr Start from_now = [] {
+  Start start;
+  start.is_now = true;
+  return start;
+}();
+
 template <class K, class V>
 struct Changes {
   /// See News::position. Its index is 0 while more of the rows of a reset follow.
   FeedPosition position;
-  /// If true, discard your copy. The present rows follow, possibly in several calls.
+  /// If true, discard your copy. The present rows follow, possibly in several calls, unless the subscription has begun
+  /// from_now or after an Index.
   bool reset = false;
   /// Keys with their new rows, in log order. nullopt means that the row was removed. The migration step of a
   /// layout or of was() reports each row once more.
@@ -46,12 +65,14 @@ struct ChangesHandler {
 
   model::PrefixOf<Declared> followed;
   Handler handler;
+  bool wants_contents = true;
 
   template <class AnyNews>
   void operator()(const AnyNews& news) {
     Changes changes;
     if constexpr (std::is_same_v<AnyNews, News>) {
-      if (news.view != nullptr) add_view(*news.view, changes);
+      changes.reset = news.view != nullptr;
+      if (changes.reset && wants_contents) add_view(*news.view, changes);
     } else {
       changes.reset = news.reset;
     }
@@ -83,7 +104,6 @@ struct ChangesHandler {
     if (row) added.second.emplace(followed.table.read_row(bytes, *row));
   }
   void add_view(const ReadTxn& view, Changes& changes) {
-    changes.reset = true;
     std::string_view table = followed.table.name();
     if constexpr (Declared::has_origin) table = OpenTable(view.table(table), followed.table.opener()).name();
     for (const auto [key, row] : view.table(table).prefix(is_origin(table) ? Bytes() : followed.prefix)) {
@@ -101,18 +121,21 @@ struct ChangesHandler {
 namespace flotilla::model {
 
 /// Subscribes on a DB or a Client, and returns what its subscribe() returns. `rows` is a table, or `table.prefix(...)`.
-/// `from` is Subscribe::from. If a row cannot be decoded, that is logged, and the subscription begins again with a reset.
+/// If a row cannot be decoded, that is logged, and the subscription begins again with a reset.
 /// A Client can follow a table with was() only after its migration, and gets invalid_argument before.
 template <class Database, class Declared, class Handler>
-[[nodiscard]] auto subscribe(Database& database, PrefixOf<Declared> rows, Handler handler,
-                             const std::optional<FeedPosition>& from = {}) {
+[[nodiscard]] auto subscribe(Database& database, PrefixOf<Declared> rows, Handler handler, const Start& start = {}) {
   Subscribe what{.table = std::string(rows.table.name()),
                  .prefix = rows.prefix,
-                 .from = from,
+                 .from = start.from,
+                 .after = start.after,
+                 .from_now = start.is_now,
                  .signature = rows.table.signature()};
   using Changes = detail::ChangesHandler<Declared, Handler>;
   if constexpr (Declared::has_origin && requires { database.read(); }) {
-    what = {.from = from};  // the origin is needed too, and a subscription covers either one table or all
+    what.prefix.clear();  // the handler selects the keys, because those of the origin may differ
+    what.ranges = {{std::string(rows.table.keys().origin.name)}};
+    what.topic = detail::moves_topic;
   } else if constexpr (Declared::has_origin) {
     using Subscribed = decltype(database.subscribe(what, std::declval<Changes>()));
     const std::string old(rows.table.keys().origin.name);
@@ -121,12 +144,34 @@ template <class Database, class Declared, class Handler>
     if (std::count(tables->begin(), tables->end(), old) > 0)
       return Subscribed(fail(Errc::invalid_argument, "the rows are still in the table " + old + ". Migrate first"));
   }
-  return database.subscribe(std::move(what), Changes{std::move(rows), std::move(handler)});
+  return database.subscribe(std::move(what),
+                            Changes{std::move(rows), std::move(handler), !start.after && !start.is_now});
 }
 template <class Database, IsDeclaration Declared, class Handler>
-[[nodiscard]] auto subscribe(Database& database, const Declared& rows, Handler handler,
-                             const std::optional<FeedPosition>& from = {}) {
-  return model::subscribe(database, PrefixOf<Declared>{rows, {}}, std::move(handler), from);
+[[nodiscard]] auto subscribe(Database& database, const Declared& rows, Handler handler, const Start& start = {}) {
+  return model::subscribe(database, PrefixOf<Declared>{rows, {}}, std::move(handler), start);
+}
+
+/// These three return an element of Subscribe::ranges: all keys of a table, those of `table.prefix(...)`, or those with low <= key < high.
+template <IsDeclaration Declared>
+KeyRange keys_of(const Declared& table) {
+  return {std::string(table.name())};
+}
+template <class Declared>
+KeyRange keys_of(const PrefixOf<Declared>& rows) {
+  return KeyRange::with_prefix(std::string(rows.table.name()), rows.prefix);
+}
+template <IsDeclaration Declared>
+KeyRange keys_of(const Declared& table, const Passed<typename Declared::Key>& low,
+                 const Passed<typename Declared::Key>& high) {
+  return {std::string(table.name()), Declared::key(low), Declared::key(high)};
+}
+/// Returns the key of an event, if that has stored or removed a row of this table.
+template <IsDeclaration Declared>
+std::optional<typename Declared::Key> key_of(const Declared& table, const Event& event) {
+  const bool is_row = event.operation == Write::Operation::put || event.operation == Write::Operation::remove;
+  if (!is_row || event.table != table.name()) return std::nullopt;
+  return table.read_key(event.key, true);
 }
 
 }  // namespace flotilla::model

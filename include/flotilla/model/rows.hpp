@@ -25,6 +25,9 @@
 
 namespace flotilla::detail {
 
+template <class Declared, bool CanWrite>
+class DeclaredRows;
+
 /// The rows of a declared table, for a Selection. `Index` is void if they are in the order of their own keys.
 template <class Declared, class Index, class OrderedBy, bool CanWrite>
 struct DeclaredSource {
@@ -67,6 +70,13 @@ struct DeclaredSource {
   }
   Bytes key_of_cursor(std::string_view cursor, const Range& range, std::string_view prefix) const {
     return open.key_of_cursor(cursor, {index, range, prefix});
+  }
+  template <class Keys>
+  std::size_t remove_rows(const Keys& keys) const {
+    DeclaredRows<Declared, CanWrite> rows(*declared, open);
+    std::size_t removed = 0;
+    for (const auto& key : keys) removed += rows.remove(key) ? 1 : 0;
+    return removed;
   }
   void select_from(Range& range, const KeyStart& start) const {
     Ranges::from(range, start);
@@ -112,6 +122,7 @@ class DeclaredRows {
 
  public:
   DeclaredRows(const Declared& declared, const Table& rows) : declared_(&declared), open_(rows, declared.opener()) {}
+  DeclaredRows(const Declared& declared, const OpenTable& open) : declared_(&declared), open_(open) {}
 
   model::Found<V> get(const Passed<K>& given) const {
     const K& key = given;

@@ -4,6 +4,7 @@ import datetime
 import math
 import random
 import ssl
+import threading
 from collections.abc import Iterable
 from dataclasses import dataclass
 from time import monotonic
@@ -112,6 +113,8 @@ class Cluster:
             raise ValueError("a client needs the address of at least one member")
         self.network = network
         self.is_closed = False
+        self.index = 0
+        self._raising_index = threading.Lock()
         # A token from a file ends with a line break.
         self._token = None if token is None else header_value("a token", token.rstrip())
         self._seconds = seconds_of(timeout)
@@ -184,6 +187,8 @@ class Cluster:
                 return Reply(exchange, b"")
             body = await response.read_body()
         if response.status < 300:
+            with self._raising_index:
+                self.index = max(self.index, int(response.headers.get("flotilla-index", 0)))
             return Reply(exchange, body)
         error = _error_in(response, body)
         search.may_have_run = had_doubt or error.code == "outcome_unknown"

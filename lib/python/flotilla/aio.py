@@ -9,6 +9,7 @@ import asyncio
 import contextlib
 import functools
 import ssl
+import traceback
 import weakref
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
@@ -17,13 +18,14 @@ from ._asyncio_network import AsyncioNetwork
 from ._calls import Calls, SignIn
 from ._errors import Conflict, Denied, Error, OutcomeUnknown, Unavailable
 from ._failover import Cluster, Timeout
+from ._leases import Holding, LeaseState
 from ._sql import Rows
 from ._streams import Answer, Change, Source
 from ._tables import Row
 from ._transactions import Attempt, Writes, compared_call, fresh, timed_out
 
-__all__ = ["Answer", "Change", "Client", "Conflict", "Denied", "Error", "OutcomeUnknown", "Row", "Rows", "SignIn",
-           "Stream", "Transaction", "Unavailable"]
+__all__ = ["Answer", "Change", "Client", "Conflict", "Denied", "Error", "KeptLease", "LeaseState", "OutcomeUnknown",
+           "Row", "Rows", "SignIn", "Stream", "Transaction", "Unavailable"]
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -126,6 +128,24 @@ class Transaction(Writes):
     sql = _reading(Attempt.sql)
 
 
+class KeptLease(Holding):
+    """What Client.keep_alive() returns. The end of an `async with` block releases it."""
+
+    async def _start(self) -> asyncio.Task[None]:
+        await self._begin()
+        return asyncio.create_task(self._keep(asyncio.sleep, traceback.print_exception))
+
+    async def release(self) -> None:
+        """Ends the lease now, so that its call runs soon."""
+        await self._release()
+
+    async def __aenter__(self) -> "KeptLease":
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.release()
+
+
 class Client:
     """See flotilla.remote.Client. It belongs to one event loop, whose tasks may all use it at the same time.
 
@@ -136,6 +156,7 @@ class Client:
                  tls: ssl.SSLContext | None = None) -> None:
         self._calls = Calls(Cluster(AsyncioNetwork(), addresses, token, timeout, tls))
         self._streams: weakref.WeakSet[Stream[Any]] = weakref.WeakSet()
+        self._renewing: set[asyncio.Task[None]] = set()
 
     call = _awaiting(Calls.call)
     query = _awaiting(Calls.query)
@@ -149,6 +170,18 @@ class Client:
     issue_sign_in = _awaiting(Calls.issue_sign_in)
     end_sign_ins = _awaiting(Calls.end_sign_ins)
     sign_out = _awaiting(Calls.sign_out)
+
+    @property
+    def index(self) -> int:
+        """A log entry that includes all answered commands of this client. As `consistency`, it shows them on any member."""
+        return self._calls.cluster.index
+
+    async def keep_alive(self, lease: int, on_change: Callable[[LeaseState], object] | None = None) -> KeptLease:
+        """Renews a lease now, and then in a task, which also calls `on_change`. Raises Error if the lease has ended."""
+        kept = KeptLease(self._calls, lease, on_change)
+        self._renewing.add(task := await kept._start())
+        task.add_done_callback(self._renewing.discard)
+        return kept
 
     async def transact(self, function: Callable[..., Awaitable[T]], *args: object, request_id: str | None = None,
                        name: str | None = None, timeout: Timeout | None = None) -> T:
@@ -171,6 +204,8 @@ class Client:
         for stream in streams:
             stream.close()
         self._calls.cluster.close()
+        for task in self._renewing:
+            task.cancel()
         for stream in streams:
             await stream.aclose()
         await asyncio.sleep(0)  # transports close their sockets in the next turn of the loop

@@ -9,6 +9,7 @@ import functools
 import inspect
 import ssl
 import threading
+import traceback
 import weakref
 from collections.abc import Callable, Coroutine, Iterable
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
@@ -17,13 +18,14 @@ from ._blocking_network import BlockingNetwork, run
 from ._calls import Calls, SignIn
 from ._errors import Conflict, Denied, Error, OutcomeUnknown, Unavailable
 from ._failover import Cluster, Timeout
+from ._leases import Holding, LeaseState
 from ._sql import Rows
 from ._streams import Answer, Change, Source
 from ._tables import Row
 from ._transactions import Attempt, Writes, compared_call, fresh
 
-__all__ = ["Answer", "Change", "Client", "Conflict", "Denied", "Error", "OutcomeUnknown", "Row", "Rows", "SignIn",
-           "Stream", "Transaction", "Unavailable"]
+__all__ = ["Answer", "Change", "Client", "Conflict", "Denied", "Error", "KeptLease", "LeaseState", "OutcomeUnknown",
+           "Row", "Rows", "SignIn", "Stream", "Transaction", "Unavailable"]
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -108,6 +110,26 @@ class Transaction(Writes):
     sql = _reading(Attempt.sql)
 
 
+class KeptLease(Holding):
+    """What Client.keep_alive() returns. The end of a `with` block releases it."""
+
+    def __init__(self, calls: Calls, lease: int, on_change: Callable[[LeaseState], object] | None) -> None:
+        super().__init__(calls, lease, on_change)
+        run(self._begin())
+        threading.Thread(target=lambda: run(self._keep(calls.cluster.network.sleep, traceback.print_exception)),
+                         name="flotilla-lease", daemon=True).start()
+
+    def release(self) -> None:
+        """Ends the lease now, so that its call runs soon."""
+        run(self._release())
+
+    def __enter__(self) -> "KeptLease":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.release()
+
+
 class Client:
     """Calls a cluster, and moves to another member if one fails. Several threads may use it.
 
@@ -132,6 +154,15 @@ class Client:
     issue_sign_in = _blocking(Calls.issue_sign_in)
     end_sign_ins = _blocking(Calls.end_sign_ins)
     sign_out = _blocking(Calls.sign_out)
+
+    @property
+    def index(self) -> int:
+        """A log entry that includes all answered commands of this client. As `consistency`, it shows them on any member."""
+        return self._calls.cluster.index
+
+    def keep_alive(self, lease: int, on_change: Callable[[LeaseState], object] | None = None) -> KeptLease:
+        """Renews a lease now, and then on a thread, which also calls `on_change`. Raises Error if the lease has ended."""
+        return KeptLease(self._calls, lease, on_change)
 
     def transact(self, function: Callable[..., T], *args: object, request_id: str | None = None,
                  name: str | None = None, timeout: Timeout | None = None) -> T:

@@ -1,4 +1,4 @@
-/** @import { ArgsAnd, CallOptions, ClientOptions, Functions, LiveQuery, Observer } from './types.js' */
+/** @import { ArgsAnd, CallOptions, ClientOptions, Functions, LeaseState, LiveQuery, Observer } from './types.js' */
 /** @import { Transaction } from './transactions.js' */
 /** @import { Message, QueryOptions, Question, Rows, SqlValue, TransactionOptions, Untyped } from './types.js' */
 import { checkBlobs, checkStatement } from './arguments.js';
@@ -9,6 +9,7 @@ import { resultOf, sqlRows } from './declared.js';
 import { FlotillaError, isOfToken, signedOut } from './errors.js';
 import { headerValue, isBrowser } from './http.js';
 import { stringify } from './json.js';
+import { KeptLease } from './leases.js';
 import { LiveGroup, refusedLiveQuery } from './live.js';
 import { Queries } from './queries.js';
 import { comparedFields } from './repeatable.js';
@@ -67,6 +68,8 @@ export class Client {
   #api;
   /** @type {LiveGroup[]} */
   #groups = [];
+  /** @type {Set<KeptLease>} */
+  #leases = new Set();
 
   /**
    * @param {string | readonly string[]} members such as `127.0.0.1:7481` or `https://example.com/db`
@@ -190,6 +193,23 @@ export class Client {
   }
 
   /**
+   * Renews a lease now, and goes on doing so until it is stopped, or this client is closed. Throws if the lease has ended.
+   * @param {bigint | number} id
+   * @param {(state: LeaseState) => void} [onChange]
+   */
+  async keepAlive(id, onChange) {
+    // Renewals must not wait for other calls, nor hold them up.
+    const lease = new KeptLease(BigInt(id), async (name, args, timeoutMs) => {
+      this.#checkUsable();
+      const request = { path: pathOf('commands', name), parameters: {}, body: stringify(args), requestId: newRequestId() };
+      return (await this.#commits.add(request, timeoutMs === undefined ? {} : { timeoutMs })).result;
+    }, onChange);
+    this.#leases.add(lease);
+    await lease.begin(() => this.#leases.delete(lease));
+    return lease;
+  }
+
+  /**
    * Ends the sign-in in the cluster, after the calls that were made before. Queries, live queries and later calls fail with
    * Denied at once. If this throws, the sign-in may still be valid, and you can call it again.
    * @param {Pick<CallOptions, 'timeoutMs' | 'signal'>} [options]
@@ -200,6 +220,7 @@ export class Client {
     this.#isSignedOut = true;
     this.#queries.end(signedOut());
     for (const group of this.#groups) group.end(signedOut());
+    for (const lease of this.#leases) lease.stop();
     try {
       await this.#calls.add({ path: '/sign-in', parameters: {}, endsSignIn: true }, options);
     } catch (failure) {
@@ -215,6 +236,7 @@ export class Client {
     this.#commits.end(why);
     this.#queries.end(why);
     for (const group of this.#groups) group.end();
+    for (const lease of this.#leases) lease.stop();
   }
 
   #checkUsable() {

@@ -6,6 +6,8 @@ export { bytesOf } from './text.js';
 /** @typedef {import('./types.js').CallOptions} CallOptions */
 /** @typedef {import('./types.js').QueryOptions} QueryOptions */
 /** @typedef {import('./types.js').LiveQuery} LiveQuery */
+/** @typedef {import('./types.js').LeaseState} LeaseState */
+/** @typedef {import('./leases.js').KeptLease} KeptLease */
 /** @typedef {import('./types.js').Rows} Rows */
 /** @typedef {import('./transactions.js').Transaction} Transaction */
 /** @typedef {import('./types.js').SqlValue} SqlValue */

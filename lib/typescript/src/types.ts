@@ -56,6 +56,9 @@ export interface Observer<T> {
   onError(error: FlotillaError): void;
 }
 
+/** `uncertain`: no renewal has been confirmed in time, so the lease may be lost. `ended` is final. */
+export type LeaseState = 'held' | 'uncertain' | 'ended';
+
 export interface LiveQuery {
   readonly hasEnded: boolean;
   /** No handler runs after this. */

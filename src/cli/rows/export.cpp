@@ -80,7 +80,8 @@ class RowExport {
     const auto has_index = [&](const model::RecordedTable& owner) { return owner.has_index_table(table); };
     has_redis_keys_ = has_redis_keys_ || table.starts_with("redis:k");
     return table.starts_with("redis:") || table == state::tokens_table || table == state::consumers_table ||
-           table == detail::imports_table || std::ranges::any_of(kinds_.recorded, has_index);
+           table == state::jobs_table || table == state::leases_table || table == detail::imports_table ||
+           std::ranges::any_of(kinds_.recorded, has_index);
   }
 
   void begin_table(std::string_view table) {

@@ -3,30 +3,52 @@
 #include <algorithm>
 #include <chrono>
 #include <mutex>
+#include <tuple>
 #include <utility>
 
 #include "client/protocol.hpp"
+#include "commands/command_label.hpp"
 #include "db/db_impl.hpp"
 #include "db/tokens/client_permissions.hpp"
 #include "db/tokens/end_users.hpp"
+#include "flotilla/detail/cause.hpp"
+#include "member/feed/selected.hpp"
 
 namespace flotilla::db {
 namespace {
 
 constexpr std::size_t frame_bytes = 256u << 10;  ///< about the size of one frame
+/// A client that hears of no change learns the position this often. Otherwise no member might still have that when it fails over.
+constexpr std::chrono::seconds advance_interval{2};
+
+/// Returns the keys that a subscription selects, sorted, and each only once.
+std::vector<KeyRange> ranges_of(const Subscribe& wanted, const ReadTxn& txn) {
+  std::vector<KeyRange> all = wanted.ranges;
+  if (!wanted.table.empty()) all.push_back(KeyRange::with_prefix(wanted.table, wanted.prefix));
+  if (member::selects_everything(wanted)) {
+    for (std::string& table : txn.tables()) all.push_back({std::move(table)});
+  }
+  std::ranges::sort(all, {}, [](const KeyRange& range) { return std::tie(range.table, range.low); });
+  std::vector<KeyRange> merged;
+  for (KeyRange& range : all) {
+    if (merged.empty() || merged.back().table != range.table || !merged.back().contains(range.low)) {
+      merged.push_back(std::move(range));
+    } else if (auto& end = merged.back().high; end && (!range.high || *range.high > *end)) {
+      end = std::move(range.high);
+    }
+  }
+  return merged;
+}
 
 /// Collects events for one frame.
 class FrameBuilder {
  public:
-  explicit FrameBuilder(Interface::Rows rows) : rows_(std::move(rows)) {}
+  explicit FrameBuilder(ClientFeed::Conversion conversion) : conversion_(std::move(conversion)) {}
 
   void add(Event event) {
-    Result<Bytes> converted;
-    if (rows_ && event.operation == Write::Operation::put) {
-      converted = Interface::row(*rows_, event.value);
-      if (!converted) return void(error_ = converted.error());
-      event.value = *converted;
-    }
+    const auto converted = conversion_ ? conversion_(event) : std::nullopt;
+    if (!converted) return void(error_ = converted.error());
+    if (*converted) event.value = **converted;
     client::encode(event, events_);
     ++count_;
   }
@@ -41,7 +63,7 @@ class FrameBuilder {
   }
 
  private:
-  const Interface::Rows rows_;
+  const ClientFeed::Conversion conversion_;
   std::optional<Error> error_;
   std::string events_;
   std::size_t count_ = 0;
@@ -73,17 +95,12 @@ std::vector<std::string> encode_changes(const News& news, FrameBuilder& frame, s
 /// The content of the tables that a client wants to hear about, as of one moment.
 class ClientFeed::Content {
  public:
-  Content(ReadTxn txn, const Subscribe& wanted, const ClusterId& cluster_id, Interface::Rows rows)
+  Content(ReadTxn txn, const Subscribe& wanted, const ClusterId& cluster_id, Conversion conversion)
       : txn_(std::move(txn)),
-        prefix_(wanted.prefix),
+        ranges_(client::wants_contents(wanted) ? ranges_of(wanted, txn_) : std::vector<KeyRange>()),
+        keys_only_(wanted.keys_only),
         position_{cluster_id, txn_.index(), txn_.digest()},
-        frame_(std::move(rows)) {
-    if (!wanted.table.empty()) {
-      tables_ = {wanted.table};
-    } else if (wanted.topic.empty()) {
-      tables_ = txn_.tables();
-    }
-  }
+        frame_(std::move(conversion)) {}
 
   const FeedPosition& position() const { return position_; }
   /// Returns the next frame. Only the last one has a position from which the client can continue.
@@ -96,11 +113,12 @@ class ClientFeed::Content {
         continue;
       }
       const auto [key, value] = **at_;
-      frame_.add({position_.index, LogTime(), Write::Operation::put, tables_[table_ - 1], key, value});
+      frame_.add({position_.index, LogTime(), Write::Operation::put, ranges_[next_range_ - 1].table, key,
+                  keys_only_ ? "" : value});
       ++*at_;
       if (frame_.bytes() < frame_bytes && turn.is_over()) return std::nullopt;
     }
-    done_ = !range_ && table_ == tables_.size();
+    done_ = !range_ && next_range_ == ranges_.size();
     return frame_.finish(done_ ? position_ : FeedPosition(), std::exchange(first_, false));
   }
   bool done() const { return done_; }
@@ -108,17 +126,18 @@ class ClientFeed::Content {
 
  private:
   bool open_table() {
-    if (table_ == tables_.size()) return false;
-    range_ = std::make_unique<Range>(txn_.table(tables_[table_++]).prefix(prefix_));
+    if (next_range_ == ranges_.size()) return false;
+    const KeyRange& keys = ranges_[next_range_++];
+    range_ = std::make_unique<Range>(txn_.table(keys.table).range(keys.low, keys.high));
     at_ = range_->begin();
     return true;
   }
 
   ReadTxn txn_;
-  std::vector<std::string> tables_;
-  std::string prefix_;
+  std::vector<KeyRange> ranges_;
+  bool keys_only_;
   FeedPosition position_;
-  std::size_t table_ = 0;  ///< the next one in tables_
+  std::size_t next_range_ = 0;
   std::unique_ptr<Range> range_;
   std::optional<Range::Iterator> at_;
   FrameBuilder frame_;
@@ -150,27 +169,80 @@ struct ClientFeed::Wait {
     ended = std::move(subscription);
     return !std::exchange(over, true);
   }
+  /// See Subscription::heard(). Its index is 0 once there are news, because those may not have been sent yet.
+  FeedPosition heard() {
+    const std::lock_guard lock(mutex);
+    return subscription.heard();
+  }
   void hold(Subscription begun) {
     const std::lock_guard lock(mutex);
     if (!over) subscription = std::move(begun);
   }
 };
 
+Result<ClientFeed::Conversion> ClientFeed::conversion_for(const Interface& interface, const Subscribe& wanted) {
+  using Converted = Result<std::optional<Bytes>>;
+  const auto some = [](Bytes&& value) { return std::optional(std::move(value)); };
+  if (wanted.table.empty()) {
+    return interface.calls_of(FunctionKind::query, query_of_topic(wanted.topic), wanted.signature.get())
+        .map([&](const Interface::Calls& calls) -> Conversion {
+          if (!calls) return {};
+          return [calls, some, topic = wanted.topic](const Event& event) -> Converted {
+            if (event.operation != Write::Operation::notify || event.table != topic) return std::nullopt;
+            return Interface::result(FunctionKind::query, *calls, event.value).map(some);
+          };
+        });
+  }
+  return interface.rows_of(wanted.table, wanted.signature.get()).map([&](const Interface::Rows& rows) -> Conversion {
+    if (!rows || wanted.keys_only) return {};
+    return [rows, some, table = wanted.table](const Event& event) -> Converted {
+      if (event.operation != Write::Operation::put || event.table != table) return std::nullopt;
+      return Interface::row(*rows, event.value).map(some);
+    };
+  });
+}
+
 ClientFeed::ClientFeed(detail::DbImpl& db, std::shared_ptr<client::FrameStream> frames, std::uint64_t request_id,
-                       Subscribe wanted, model::Caller caller, Interface::Rows rows)
+                       Subscribe wanted, bool must_continue, model::Caller caller, Conversion conversion)
     : db_(db),
       frames_(std::move(frames)),
       request_id_(request_id),
       wanted_(std::move(wanted)),
       caller_(std::move(caller)),
-      rows_(std::move(rows)) {}
+      must_continue_(must_continue),
+      conversion_(std::move(conversion)) {}
 
 ClientFeed::~ClientFeed() = default;
 
 void ClientFeed::go_on() {
   if (ended_ || wait_ || awaits_turn_) return;
   ++steps_;
+  if (!std::exchange(reports_advance_, true)) report_advance();
+  if (wanted_.from_now && !wanted_.from && !wanted_.after) return begin_now();
   content_ ? send_content() : wait();
+}
+
+void ClientFeed::begin_now() {
+  const auto txn = db_.read_local();
+  if (!txn) return frames_->close();  // the client tries again
+  wanted_.from = {db_.cluster_id(), txn->index(), txn->digest()};
+  frames_->send(client::news_frame, client::encode_advance(*wanted_.from));
+}
+
+void ClientFeed::report_advance() {
+  db_.later(advance_interval, [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (!self) return;
+    self->frames_->post([self] {
+      if (self->ended_) return;
+      self->report_advance();
+      const FeedPosition heard = self->wait_ ? self->wait_->heard() : FeedPosition();
+      const auto& from = self->wanted_.from;
+      if (heard.index <= (from ? from->index : self->wanted_.after.value_or(heard.index))) return;
+      self->wanted_.from = heard;
+      self->frames_->send(client::news_frame, client::encode_advance(heard));
+    });
+  });
 }
 
 void ClientFeed::end() {
@@ -189,16 +261,19 @@ void ClientFeed::wait() {
     found->position = news.position;
     // A client that is expelled for these frames would come back and ask for the same ones.
     const std::size_t limit = detail::client_memory_limit(self->db_.streams());
-    FrameBuilder builder(self->rows_);
+    FrameBuilder builder(self->conversion_);
     if (news.view == nullptr) found->frames = encode_changes(news, builder, limit / 16, found->position);
     found->error = builder.error();
     std::size_t bytes = 0;
     for (const std::string& frame : found->frames) bytes += frame.size();
-    if (news.view != nullptr || bytes > limit / 2) {
+    if (news.view != nullptr && self->must_continue_) {
+      found->error.emplace(Errc::not_found, "it does not have the changes with which the subscription must continue",
+                           detail::Cause::missed_changes);
+    } else if (news.view != nullptr || bytes > limit / 2) {
       found->frames.clear();
       auto txn = self->db_.read_local();
       if (!txn) return self->frames_->close();  // the client tries again
-      found->content = std::make_unique<Content>(std::move(*txn), wanted, news.position.cluster_id, self->rows_);
+      found->content = std::make_unique<Content>(std::move(*txn), wanted, news.position.cluster_id, self->conversion_);
     } else {
       found->memory.set(bytes);
       if (found->memory.is_expelled()) return;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,8 +25,13 @@ namespace flotilla::db {
 /// feed. If that is too short, the client gets the whole content again. Thread: that of the stream.
 class ClientFeed final : public ClientFlow, public std::enable_shared_from_this<ClientFeed> {
  public:
+  /// Turns an event into the types of the client. It is empty if those are the member's.
+  using Conversion = std::function<Result<std::optional<Bytes>>(const Event&)>;
+  /// Error: invalid_argument, if the client's types do not fit.
+  static Result<Conversion> conversion_for(const Interface& interface, const Subscribe& wanted);
+
   ClientFeed(detail::DbImpl& db, std::shared_ptr<client::FrameStream> frames, std::uint64_t request_id,
-             Subscribe wanted, model::Caller caller, Interface::Rows rows);
+             Subscribe wanted, bool must_continue, model::Caller caller, Conversion conversion);
   ~ClientFeed() override;
 
   void go_on() override;
@@ -37,6 +43,8 @@ class ClientFeed final : public ClientFlow, public std::enable_shared_from_this<
   struct Found;
 
   void wait();
+  void begin_now();
+  void report_advance();
   void take(Found& found);
   void end_with(const Error& error);
   void send_content();
@@ -47,11 +55,13 @@ class ClientFeed final : public ClientFlow, public std::enable_shared_from_this<
   const std::uint64_t request_id_;  ///< a second answer to it says why the content cannot be read
   Subscribe wanted_;
   const model::Caller caller_;
-  const Interface::Rows rows_;        ///< nullptr: the client gets the rows as they are stored
+  const bool must_continue_;  ///< the client would rather try another member than get a reset
+  const Conversion conversion_;
   std::unique_ptr<Content> content_;  ///< set while the client gets the whole content
   std::shared_ptr<Wait> wait_;        ///< set while there is nothing to send
   std::uint64_t steps_ = 0;           ///< how often the client was ready for more
   bool awaits_turn_ = false;
+  bool reports_advance_ = false;
   bool ended_ = false;
 };
 

@@ -202,7 +202,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   void consume(const Request& request, Decoder& in);
   void change(const Request& request, Decoder& in);
   void subscribe(const Request& request, Decoder& in);
-  void begin_feed(const Request& request, Subscribe wanted);
+  void begin_feed(const Request& request, Subscribe wanted, bool must_continue);
   void backup(const Request& request, Consistency consistency);
   void begin_backup(const Request& request);
   void summarize(const Request& request, Index at);
@@ -494,6 +494,7 @@ void ClientSession::run_command(const Request& request, Decoder& in) {
   std::optional<TakeTurn> turn;
   if (is_alone()) turn.emplace(db_.loop());
   db_.command(name, args, member::Done(Completion([self = shared_from_this(), request](Result<Bytes> result) {
+                if (result) Encoder(*result).u64(self->db_.applied_index().value);
                 self->answer(request, result, self->is_alone());
               })),
               call, until);
@@ -555,36 +556,36 @@ void ClientSession::change(const Request& request, Decoder& in) {
 }
 
 void ClientSession::subscribe(const Request& request, Decoder& in) {
-  Subscribe wanted = client::decode_subscribe(in);
+  bool must_continue = false;
+  Subscribe wanted = client::decode_subscribe(in, must_continue);
   if (!in.done() || flow_) return frames_->close();
   wanted.signature = request.call.signature;
-  if (!wanted.prefix.empty() && wanted.table.empty()) {
-    return answer(request, fail(Errc::invalid_argument, "a subscription to a prefix needs a table"));
-  }
+  if (const auto valid = client::check(wanted); !valid) return answer_done(request, valid);
   if (std::exchange(has_subscribed_, true)) return frames_->close();
-  if (wanted.from) return begin_feed(request, std::move(wanted));
+  if (wanted.from || wanted.after) return begin_feed(request, std::move(wanted), must_continue);
   // The first content must include every command that has been acknowledged.
   db_.barrier(
       [self = shared_from_this(), request, wanted](const Result<Index>& reached) {
         self->frames_->post([self, request, wanted, is_current = reached.has_value()] {
-          is_current ? self->begin_feed(request, wanted) : self->frames_->close();  // the client tries again
+          is_current ? self->begin_feed(request, wanted, false) : self->frames_->close();  // the client tries again
         });
       },
       request.call);
 }
 
-void ClientSession::begin_feed(const Request& request, Subscribe wanted) {
+void ClientSession::begin_feed(const Request& request, Subscribe wanted, bool must_continue) {
   if (flow_ || !frames_->is_open()) return frames_->close();
   if (!caller_.name().empty()) {
     const auto allowed =
         db_.read_local().and_then([&](const ReadTxn& txn) { return check_subscription(caller_, txn, wanted); });
     if (!allowed) return model::is_denied(allowed.error()) ? answer(request, fail(allowed.error())) : frames_->close();
   }
-  auto rows = db_.interface().rows_of(wanted.table, wanted.signature.get());
-  if (!rows) return answer(request, fail(rows.error()));
+  auto conversion = ClientFeed::conversion_for(db_.interface(), wanted);
+  if (!conversion) return answer(request, fail(conversion.error()));
   if (!ends_with_token()) return;
   answer(request, std::string());
-  flow_ = std::make_shared<ClientFeed>(db_, frames_, request.id, std::move(wanted), caller_, std::move(*rows));
+  flow_ = std::make_shared<ClientFeed>(db_, frames_, request.id, std::move(wanted), must_continue, caller_,
+                                       std::move(*conversion));
   flow_->go_on();
 }
 

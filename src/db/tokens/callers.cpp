@@ -141,6 +141,8 @@ Result<state::CallerName> detail::Callers::admit(const model::Caller& caller, co
   if (command == tokens_command) {
     if (auto allowed = state::permit_token_change(caller.name(), token->rights, Args(args)); !allowed)
       return fail(allowed.error());
+  } else if (is_holders_command(command) && !token->rights.commands.empty()) {
+    // Any command may have granted a lease, and the lease knows its holder.
   } else if (!is_confined || token->rights.write.empty()) {
     const bool names_table = !is_transaction && !args.empty() && !command.ends_with("batch");
     const model::Permission wanted =

@@ -4,6 +4,7 @@
 #include "client/protocol.hpp"
 #include "flotilla/caller.hpp"
 #include "flotilla/feed.hpp"
+#include "member/feed/selected.hpp"
 
 namespace flotilla::db {
 
@@ -45,7 +46,7 @@ inline model::Permission permission_for(client::Ask ask) {
 
 inline Result<void> check_subscription(const model::Caller& caller, const ReadTxn& txn, const Subscribe& wanted) {
   using Kind = model::Permission::Kind;
-  if (wanted.table.empty() && wanted.topic.empty()) {
+  if (member::selects_everything(wanted)) {
     return caller.check(txn, {Kind::read, "*"}).and_then([&] {
       return caller.check(txn, {Kind::administer, "watch all tables at once"});
     });
@@ -53,7 +54,11 @@ inline Result<void> check_subscription(const model::Caller& caller, const ReadTx
   const auto check = [&](const std::string& name) {
     return name.empty() ? Result<void>() : caller.check(txn, {Kind::read, name});
   };
-  return check(wanted.table).and_then([&] { return check(wanted.topic); });
+  Result<void> allowed = check(wanted.table).and_then([&] { return check(wanted.topic); });
+  for (const KeyRange& range : wanted.ranges) allowed = allowed.and_then([&] { return check(range.table); });
+  for (const std::string& topic : wanted.topics)
+    allowed = allowed.and_then([&] { return caller.check(txn, {Kind::read, topic}); });
+  return allowed;
 }
 
 }  // namespace flotilla::db

@@ -28,7 +28,14 @@ void SubscriberIndex::Table::place(Subscriber& subscriber) {
 
 void SubscriberIndex::add(Subscriber& subscriber) {
   const Subscribe& wanted = subscriber.wanted;
-  if (wanted.table.empty() && wanted.topic.empty()) of_everything_.push_back(&subscriber);
+  if (!wanted.ranges.empty() || !wanted.topics.empty()) {
+    std::set<std::string> names(wanted.topics.begin(), wanted.topics.end());
+    names.insert({wanted.table, wanted.topic});
+    for (const KeyRange& range : wanted.ranges) names.insert(range.table);
+    for (const std::string& name : names) with_lists_[name].push_back(&subscriber);
+    return;
+  }
+  if (selects_everything(wanted)) of_everything_.push_back(&subscriber);
   if (!wanted.topic.empty()) by_topic_[wanted.topic].push_back(&subscriber);
   if (wanted.table.empty()) return;
   Table& table = by_table_[wanted.table];

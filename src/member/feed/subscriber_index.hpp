@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "flotilla/feed.hpp"
+#include "member/feed/selected.hpp"
 #include "member/feed/subscriber.hpp"
 
 namespace flotilla::member {
@@ -33,6 +34,11 @@ class SubscriberIndex {
       for (Subscriber* const subscriber : subscribers) found(*subscriber);
     };
     all(of_everything_);
+    if (const auto named = with_lists_.find(event.table); named != with_lists_.end()) {
+      for (Subscriber* const subscriber : named->second) {
+        if (concerns(subscriber->wanted, event)) found(*subscriber);
+      }
+    }
     if (event.operation == Write::Operation::notify) {
       if (const auto topic = by_topic_.find(event.table); topic != by_topic_.end()) all(topic->second);
       return;
@@ -67,6 +73,8 @@ class SubscriberIndex {
   std::map<std::string, Table, std::less<>> by_table_;
   std::map<std::string, Subscribers, std::less<>> by_topic_;
   Subscribers of_everything_;
+  /// Those with ranges or several topics are only here, once under the name of each of their tables and topics.
+  std::map<std::string, Subscribers, std::less<>> with_lists_;
 };
 
 }  // namespace flotilla::member

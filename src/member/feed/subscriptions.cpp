@@ -10,18 +10,6 @@
 namespace flotilla::member {
 namespace {
 
-bool is_timer(const Event& event) {
-  return event.operation == Write::Operation::schedule || event.operation == Write::Operation::cancel;
-}
-
-bool concerns(const Subscribe& wanted, const Event& event) {
-  if (is_timer(event)) return false;
-  if (wanted.table.empty() && wanted.topic.empty()) return true;
-  if (event.operation == Write::Operation::notify) return !wanted.topic.empty() && event.table == wanted.topic;
-  if (wanted.table.empty() || event.table != wanted.table) return false;
-  return event.operation == Write::Operation::clear || event.key.starts_with(wanted.prefix);
-}
-
 constexpr auto retry_after = std::chrono::milliseconds(100);
 constexpr std::size_t sweep_min = 64;
 /// Subscribers are told at the end of an entry if this many copies of events wait for them.
@@ -50,6 +38,17 @@ void collect(const detail::Subscriber& subscriber, const state::Feed::Slice& sli
       if (event.index > subscriber.position && concerns(subscriber.wanted, event)) events.push_back(event);
     }
   }
+}
+
+/// Requires: it does not begin with a view.
+Index start_of(const detail::Subscriber& subscriber) {
+  return subscriber.wanted.from ? subscriber.wanted.from->index : *subscriber.wanted.after;
+}
+
+/// Whether the slice has the entry after which the subscriber wants to begin.
+bool continues(const state::Feed::Slice& slice, const detail::Subscriber& subscriber) {
+  const auto& from = subscriber.wanted.from;
+  return from ? slice.has({from->index, from->digest}) : !slice.digests_through(start_of(subscriber)).empty();
 }
 
 /// A subscriber on its way to the feed thread. It ends if it does not arrive there before the threads end.
@@ -84,6 +83,8 @@ Subscriptions::~Subscriptions() {
 }
 
 std::shared_ptr<detail::Subscriber> Subscriptions::add(Subscribe wanted, FeedHandler handler) {
+  if (wanted.from) wanted.after.reset();
+  if (wanted.from_now && !wanted.from && !wanted.after) wanted.after = store_.applied_index();
   auto subscriber = std::make_shared<Subscriber>(std::move(wanted), std::move(handler), dispatched_);
   const auto added = std::make_shared<Added>(subscriber);
   // The feed must record before the subscriber reads the database, so that it knows all changes after that.
@@ -182,20 +183,23 @@ void Subscriptions::admit(std::shared_ptr<Subscriber> subscriber) {
   Subscriber& added = *subscriber;
   all_.push_back(std::move(subscriber));
   index_.add(added);
-  if (added.wanted.from) return catch_up(all_.back());
+  if (added.wanted.from || added.wanted.after) return catch_up(all_.back());
   show(added);
 }
 
 /// Tells the subscriber what dispatch() has already passed on to others.
 void Subscriptions::catch_up(const std::shared_ptr<Subscriber>& shared) {
   Subscriber& subscriber = *shared;
-  const FeedPosition& from = *subscriber.wanted.from;
-  if (from.cluster_id != cluster_id_()) return show(subscriber);
-  const state::Feed::Slice missed = store_.feed().after(from.index);
-  const bool is_ahead = from.index > missed.end;
-  if (is_ahead ? may_forget_ : !missed.has({from.index, from.digest})) return show(subscriber);
-  subscriber.position = from.index;
-  if (is_ahead) ahead_.emplace(from.index, shared);
+  const auto& from = subscriber.wanted.from;
+  if (from && from->cluster_id != cluster_id_()) return show(subscriber);
+  const Index index = start_of(subscriber);
+  if (const state::RedoLog* const log = store_.machine().redo_log())
+    store_.feed().reach_back(*log, index, from ? std::optional(from->digest) : std::nullopt);
+  const state::Feed::Slice missed = store_.feed().after(index);
+  const bool is_ahead = index > missed.end;
+  if (is_ahead ? may_forget_ : !continues(missed, subscriber)) return show(subscriber);
+  subscriber.position = index;
+  if (is_ahead) ahead_.emplace(index, shared);
   if (is_ahead) doubt(shared);
   tell_missed(subscriber, missed);
 }
@@ -216,7 +220,7 @@ void Subscriptions::tell_missed(Subscriber& subscriber, const state::Feed::Slice
 /// Those whose position this member has now reached need a view if they have heard of other changes than it made.
 void Subscriptions::check_ahead(const state::Feed::Slice& news) {
   for (auto at = ahead_.begin(); at != ahead_.end() && at->first <= news.end; at = ahead_.erase(at)) {
-    if (news.has({at->first, at->second->wanted.from->digest})) continue;
+    if (continues(news, *at->second)) continue;
     at->second->needs_view = true;
     views_due_ = true;
   }
@@ -227,7 +231,7 @@ void Subscriptions::check_ahead(const state::Feed::Slice& news) {
 void Subscriptions::doubt(const std::weak_ptr<Subscriber>& ahead) {
   const auto still_ahead = [this, ahead] {
     const auto one = ahead.lock();
-    return one && !one->ended() && one->wanted.from->index > store_.applied_index() ? one : nullptr;
+    return one && !one->ended() && start_of(*one) > store_.applied_index() ? one : nullptr;
   };
   if (!still_ahead()) return;
   barrier_([this, ahead, still_ahead](const Result<Index>& reached) {
@@ -274,6 +278,11 @@ News Subscriptions::news_at(const state::Feed::Slice& slice, Index through) cons
 /// Tells the subscriber `events_`, after which it knows everything up to the position of `news`.
 void Subscriptions::tell(Subscriber& subscriber, News news) {
   subscriber.position = std::max(subscriber.position, news.position.index);
+  if (subscriber.wanted.keys_only) {
+    for (Event& event : events_) {
+      if (event.operation != Write::Operation::notify) event.value = {};
+    }
+  }
   news.events = events_;
   subscriber.needs_view = !subscriber.tell(news, log_sink_);
   recycle(events_);

@@ -86,13 +86,18 @@ Result<Bytes> begin_step(WriteTxn& txn, const StepRequest& request, const StepDe
       log_line(*detail::running_command.state->program().log_sink, LogLevel::warning, "{}", text);
   }
   Throttle throttle{request.table, index, request.rows_per_second, index, txn.time().time_since_epoch().count()};
+  const bool is_adaptive =
+      (details != nullptr && details->is_adaptive) || running_rules().adaptive_number == request.rows_per_second;
+  if (is_adaptive && running_rules().follows_load) {
+    throttle.pacer = Pacer{index, throttle.time, throttle.time, Pacer::Turn::works};
+  } else if (is_adaptive) {
+    throttle.adaptation = Adaptation();
+  }
   throttle.begin();
   // Sorting pays only if the index needs more than one batch.
   if (is_new && details != nullptr && request.kind == StepKind::index && !details->is_log_structured &&
       table.step->rows_total > throttle.rows && table.index(request.name)->phase == StoredIndex::Phase::building)
     SortedBuild::begin(txn, request.table, request.name);
-  if ((details != nullptr && details->is_adaptive) || running_rules().adaptive_number == request.rows_per_second)
-    throttle.adaptation = Adaptation();
   // Only a timer ends a complete step: the leader may have appended this entry before it applied the last batch.
   if (table.step && table.step->phase != RunningStep::Phase::complete)
     run_migration_batch(txn, running_program(), throttle.table, table, throttle.rows);
@@ -330,7 +335,7 @@ std::optional<std::string> step_entry_text(std::string_view command, std::span<c
   Throttle throttle;
   if (args.size() != 2 || args[0] != batch_action || !decode_value(args[1], throttle)) return std::nullopt;
   return fmt::format("continue the step of {} that entry {} has begun{}", throttle.table, throttle.begun_by,
-                     throttle.adaptation ? fmt::format(", in pieces of {} rows", throttle.rows) : "");
+                     throttle.adaptation || throttle.pacer ? fmt::format(", in pieces of {} rows", throttle.rows) : "");
 }
 
 std::optional<std::string_view> program_of_step(std::span<const std::string_view> args) {

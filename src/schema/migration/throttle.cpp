@@ -45,10 +45,15 @@ void adapt(Adaptation& adaptation, std::int64_t empty_span) {
 }  // namespace
 
 void Throttle::begin() {
-  rows = rows_in(*this, 0);
+  rows = pacer ? pacer->rows : rows_in(*this, 0);
 }
 
 bool Throttle::advance(std::uint64_t entry, std::int64_t now, bool is_sorted) {
+  if (pacer) {
+    const bool works = pacer->advance(entry, now, is_sorted ? sorted_batch_rows_max : batch_rows_max);
+    rows = pacer->rows;
+    return works;
+  }
   const std::int64_t span = now - std::exchange(time, now);
   if (std::exchange(index, entry) + 1 != entry || busy_time > now) busy_time = now;
   if (adaptation && adaptation->probes_left > 0) {
@@ -68,6 +73,7 @@ bool Throttle::advance(std::uint64_t entry, std::int64_t now, bool is_sorted) {
 }
 
 std::int64_t Throttle::pause() const {
+  if (pacer) return pacer->pause;
   if (!is_busy(*this)) return 0;
   return adaptation ? adaptation->pause : pause_of(*this);
 }

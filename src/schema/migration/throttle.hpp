@@ -1,6 +1,7 @@
 // Decides how large the batches of a migration step are, and when they run. It uses only the indexes and the times of
 // log entries, so all members agree, and its numbers are part of the format.
 //
+// By default, a step has a Pacer. The rest of this file is for a fixed rate, and for the steps that releases before 2.0 have begun.
 // The database counts as busy for one second after another entry has come between two entries of the step. While it is
 // busy, the step keeps to its rate: at 4,000 rows per second, that is a batch of 16 rows every 4 ms. Otherwise the
 // batches follow each other without a pause, and double in size up to a limit.
@@ -9,6 +10,8 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+
+#include "state/values/pacer.hpp"
 
 namespace flotilla::state {
 
@@ -35,6 +38,7 @@ struct Throttle {
   std::int64_t busy_time = 0;                 ///< when another entry last came between two entries of the step
   std::uint64_t rows = 0;                     ///< the size of the current batch
   std::optional<Adaptation> adaptation = {};  ///< only while the step writes sorted runs
+  std::optional<Pacer> pacer = {};
 
   /// Sets the size of the first batch.
   void begin();

@@ -68,6 +68,8 @@ Result<void> permit(std::string_view token, const model::Rights& rights, model::
         return require(false, "write directly to", "administer`, and the verb `flotilla token");
       if (wanted.name == consumers_table)
         return require(false, "write directly to", "administer`, and the verb `flotilla consumer");
+      if (wanted.name == jobs_table || wanted.name == leases_table)
+        return require(false, "write directly to", "administer`, and the verb `flotilla timers");
       return require(is_granted(rights.write, wanted.name), "write to", "write");
     case Kind::monitor:
       return require(rights.monitor || rights.administer, wanted.name.empty() ? "monitor" : wanted.name,

@@ -12,6 +12,8 @@
 namespace flotilla::state {
 
 inline constexpr std::string_view tokens_table = "flotilla:tokens";
+inline constexpr std::string_view jobs_table = "flotilla:jobs";
+inline constexpr std::string_view leases_table = "flotilla:leases";
 
 /// Fails with invalid_argument, naming the missing permission, unless `rights` allow `wanted`. `token` is the name for
 /// that message. Unless `schema` is nullptr, reading an index needs the permission for the table that owns it.

@@ -397,8 +397,7 @@ BatchStep Batch::finish(const raft::Entry& entry, Ending ending) {
 /// MDB_NOTFOUND if there is no such timer.
 int Batch::end_timer(std::string_view id) {
   std::string_view call;
-  const std::string key = timer_key(id);
-  const int code = rows().get(key, call);
+  const int code = rows().get(timer_key(id), call);
   if (code != 0) return code;
   // If the leader has diverged, its command and arguments must not spread.
   if (call != parts_.command.content) {
@@ -410,7 +409,7 @@ int Batch::end_timer(std::string_view id) {
   timer_ended_ = true;
   if (parts_.effects != nullptr) effects_before_timer_ = parts_.effects->size();
   record(EffectOp::Kind::end_timer, id);
-  return rows().remove(key);
+  return remove_timer(rows(), id);
 }
 
 /// Takes back end_timer(). Returns LMDB's code.
@@ -418,7 +417,7 @@ int Batch::keep_timer() {
   const CommandPayload& timer = parts_.command;
   if (parts_.effects != nullptr) parts_.effects->truncate(effects_before_timer_);
   parts_.deferred_work.early_timers.emplace(timer.request.id);
-  return rows().put(timer_key(timer.request.id), encode_content(timer.name, timer.args));
+  return put_timer(rows(), timer.request.id, encode_content(timer.name, timer.args));
 }
 
 /// Keeps the timer of this entry for an operator. Migration steps report their own failures, and restart their timers.
@@ -465,6 +464,7 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   has_called_ = true;
   state_.begin_command(entry.term, entry.index, time_of(entry), rules_);
   state_.set_digest_before(applied_.digest);
+  if (payload.request.is_timer()) state_.findings().timer = payload.request.id;
   const VoterSignatures& signatures = parts_.voter_shapes.signatures();
   if (payload.request.is_timer() && rules_.pads_timers) own_arguments_ = signatures.padded(command, payload.args);
   std::vector<std::string_view> converted;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "state/apply/recorded_changes.hpp"
 
 namespace flotilla::state {
 
@@ -91,6 +92,26 @@ Feed::Slice Feed::after(Index position) const {
   const auto first = std::ranges::partition_point(blocks_, [&](const auto& block) { return block.last <= position; });
   const auto known = static_cast<std::ptrdiff_t>(digests_.empty() ? 0 : std::clamp(position, begin_, end_) - begin_);
   return {position >= begin_, {first, blocks_.end()}, end_, databases_, {digests_.begin() + known, digests_.end()}};
+}
+
+void Feed::reach_back(const RedoLog& log, Index position, std::optional<std::uint64_t> digest) {
+  std::unique_lock lock(mutex_);
+  if (position >= begin_) return;
+  const DigestAt first{begin_, digests_.front()};
+  const std::uint64_t databases = databases_;
+  const std::size_t room = bytes_max_ - bytes_;
+  lock.unlock();
+  auto changes = read_changes(log, position, digest, first, room);
+  if (!changes) return;
+  const auto events = std::make_shared<const EventList>(std::move(changes->events));
+  Block block{first.index, events->span(), events,
+              sizeof(Block) + events->memory() + std::span(changes->digests).size_bytes()};
+  lock.lock();
+  if (begin_ != first.index || databases_ != databases || bytes_ + block.bytes > bytes_max_) return;
+  bytes_ += block.bytes;
+  blocks_.push_front(std::move(block));
+  digests_.insert(digests_.begin(), changes->digests.begin(), changes->digests.end() - 1);
+  begin_ = position;
 }
 
 }  // namespace flotilla::state

@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -16,6 +17,8 @@
 #include "state/values/event_list.hpp"
 
 namespace flotilla::state {
+
+class RedoLog;
 
 /// Records nothing before the first subscription, so it costs nothing without one. Thread: apply, unless a function says
 /// otherwise.
@@ -59,6 +62,9 @@ class Feed {
 
   /// All blocks that end after `position`. Thread: any.
   Slice after(Index position) const;
+  /// Adds the changes after `position` that came before all known ones, if the log has them and they fit. `digest` is that of the
+  /// position, if the caller knows it. Thread: any.
+  void reach_back(const RedoLog& log, Index position, std::optional<std::uint64_t> digest);
 
  private:
   Block keep(EventList& events, Index last);

@@ -138,7 +138,7 @@ Result<void> Batch::redo_end_of_timer(const raft::Entry& entry, const EffectOp& 
   if (op.key.size() > request_id_bytes_max) return record_mismatch(entry);
   if (op.value.starts_with(static_cast<char>(TimerEnd::forgotten))) return state_.forget_failed_timer(op.key);
   timer_ended_ = true;
-  if (auto removed = row_written(rows().remove(timer_key(op.key))); !removed || op.value.empty()) return removed;
+  if (auto removed = row_written(remove_timer(rows(), op.key)); !removed || op.value.empty()) return removed;
   const std::string_view failure = op.value.substr(1);
   if (op.value[0] != static_cast<char>(TimerEnd::failed) || !decode_timer_failure(failure))
     return record_mismatch(entry);

@@ -7,6 +7,8 @@
 #include <fmt/format.h>
 
 #include "flotilla/encoding.hpp"
+#include "flotilla/model/leases.hpp"
+#include "state/apply/jobs.hpp"
 #include "state/rows/failed_timers.hpp"
 #include "state/txn/database.hpp"
 #include "state/txn/write_txn_state.hpp"
@@ -56,12 +58,19 @@ Result<void> check_cancellable(std::string_view command) {
               fmt::format("the timers of {} belong to Flotilla itself, and cannot be cancelled", command));
 }
 
+/// A job has a new timer after each step, so any of their ids stands for it.
+bool cancel_with_owner(WriteTxn& txn, std::string_view id) {
+  if (const auto job = number_of(TimerOwner::job, id)) return model::cancel_job(txn, *job);
+  if (const auto lease = number_of(TimerOwner::lease, id)) return model::cancel_lease(txn, *lease);
+  return txn.cancel(id);
+}
+
 Result<Bytes> cancel_timers(WriteTxn& txn, const Args& args) {
   CancelledTimers cancelled;
   if (args.size() == 3 && args[0] == cancel_by_command) {
     if (auto allowed = check_cancellable(args[1]); !allowed) return fail(allowed.error());
     cancelled.next = scan_timers(txn, Bytes(args[2]), [&](const ReadTxn::Timer& timer) {
-      if (timer.command == args[1] && txn.cancel(timer.id)) ++cancelled.count;
+      if (timer.command == args[1] && cancel_with_owner(txn, timer.id)) ++cancelled.count;
     });
     return encode_value(cancelled);
   }
@@ -69,7 +78,7 @@ Result<Bytes> cancel_timers(WriteTxn& txn, const Args& args) {
   for (std::size_t at = 1; at < args.size(); ++at) {
     const auto command = command_of_timer(txn, args[at]);
     if (auto allowed = check_cancellable(command.value_or("")); !allowed) return fail(allowed.error());
-    if (command && txn.cancel(args[at])) {
+    if ((command || number_of(TimerOwner::job, args[at])) && cancel_with_owner(txn, args[at])) {
       ++cancelled.count;
     } else {
       cancelled.missing.emplace_back(args[at]);
@@ -103,7 +112,8 @@ Result<void> start_again(WriteTxn& txn, detail::WriteTxnState& state, std::strin
                 "another call has retried or dropped timers since this one listed them. Repeat it");
   if (auto same = check_same_meaning(failed, *state.program().voters); !same) return same;
   const std::vector<std::string_view> args(failed.timer.args.begin(), failed.timer.args.end());
-  txn.schedule(txn.time(), failed.timer.command, args);
+  const auto job = number_of(TimerOwner::job, failed.timer.id);
+  job ? retry_job(txn, *job, args) : void(txn.schedule(txn.time(), failed.timer.command, args));
   return {};
 }
 
@@ -115,6 +125,9 @@ Result<Bytes> retry_or_drop(WriteTxn& txn, const Args& args) {
   if (args.size() == 2 && args[0] == drop_action) failed.timer.id = args[1];
   if (failed.timer.id.size() != timer_id_bytes || (args[0] == retry_action && !retries))
     return fail(Errc::invalid_argument, "use `flotilla timers retry` or `flotilla timers drop`");
+  if (const auto job = number_of(TimerOwner::job, failed.timer.id); job && !retries) {
+    if (model::find_job(txn, *job).value_or(model::JobState()).has_failed) model::cancel_job(txn, *job);
+  }
   return (retries ? start_again(txn, state, args[1], failed) : Result<void>())
       .and_then([&] { return state.forget_failed_timer(failed.timer.id); })
       .map([&] { return encode_value(txn.index().value); });

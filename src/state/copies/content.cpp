@@ -34,6 +34,7 @@ bool is_sound_row(std::string_view key, std::string_view value) {
   if (key == request_index_key) return RequestIndex::Head::decode(value).has_value();
   if (key.starts_with(signature_prefix)) return decode_signature_row(value).has_value();
   if (key.starts_with(timer_prefix)) return is_sound_timer(key, value);
+  if (key.starts_with(timer_tag_prefix)) return value.size() == sizeof(std::uint64_t);
   if (key.starts_with(schema_prefix)) return decode_stored_table(value).has_value();
   return true;
 }
@@ -41,7 +42,7 @@ bool is_sound_row(std::string_view key, std::string_view value) {
 /// Whether a member can start although this row is damaged, and so repair it or be salvaged.
 bool may_be_damaged(std::string_view key) {
   return key.starts_with(session_prefix) || key.starts_with(table_prefix) || is_request_row(key) ||
-         key.starts_with(timer_prefix);
+         key.starts_with(timer_prefix) || key.starts_with(timer_tag_prefix);
 }
 
 /// Checks only the pages of a table, or the rows of the reserved one.
@@ -116,7 +117,7 @@ Result<void> ContentReader::add_row(std::string_view key, std::string_view value
   if (!is_intact) add_damaged(reserved_table, {});
   // There may be many of these rows, and nothing here needs them.
   if (!key.starts_with(session_prefix) && !is_request_row(key) && !key.starts_with(timer_prefix) &&
-      !key.starts_with(failed_timer_prefix))
+      !key.starts_with(timer_tag_prefix) && !key.starts_with(failed_timer_prefix))
     rows_.emplace(key, value);
   return {};
 }

@@ -12,10 +12,6 @@ namespace {
 
 constexpr std::size_t failed_timer_page_bytes = std::size_t{1} << 20;
 
-std::string failed_timer_key(std::string_view id) {
-  return std::string(failed_timer_prefix).append(id);
-}
-
 struct FailedTimerRow {
   std::optional<TimerFailure> failure;
 
@@ -28,11 +24,10 @@ struct FailedTimerRow {
 };
 
 int read_command(const Rows& rows, std::string_view id, std::optional<std::string>& command) {
-  std::string_view value;
-  const int code = rows.get(failed_timer_key(id), value);
-  if (code != 0) return code == MDB_NOTFOUND ? 0 : code;
-  if (const FailedTimerRow row(value); row.failure) command = row.command();
-  return 0;
+  std::optional<TimerFailure> failure;
+  const int code = read_timer_failure(rows, id, failure);
+  if (failure) command = Decoder(failure->content).bytes();
+  return code;
 }
 
 LogTime log_time_at(std::uint64_t microseconds) {
@@ -40,6 +35,17 @@ LogTime log_time_at(std::uint64_t microseconds) {
 }
 
 }  // namespace
+
+std::string failed_timer_key(std::string_view id) {
+  return std::string(failed_timer_prefix).append(id);
+}
+
+int read_timer_failure(const Rows& rows, std::string_view id, std::optional<TimerFailure>& failure) {
+  std::string_view value;
+  const int code = rows.get(failed_timer_key(id), value);
+  failure = code == 0 ? FailedTimerRow(value).failure : std::nullopt;
+  return code == MDB_NOTFOUND ? 0 : code;
+}
 
 std::string encode(const TimerFailure& failure) {
   std::string out;

@@ -31,9 +31,11 @@ struct TimerFailure {
 };
 std::string encode(const TimerFailure& failure);
 std::optional<TimerFailure> decode_timer_failure(std::string_view bytes);
+std::string failed_timer_key(std::string_view id);
 
 // These return LMDB's code. They pass over damaged rows, which the check of the reserved table reports.
 
+int read_timer_failure(const Rows& rows, std::string_view id, std::optional<TimerFailure>& failure);
 /// Stores an encoded TimerFailure.
 int store_failed_timer(const Rows& rows, std::string_view id, std::string_view failure);
 /// Removes the row if it exists, and makes `entry` the revision.

@@ -20,13 +20,13 @@ void append_ordered(std::string& key, std::uint64_t number) {
   key.append(bytes, sizeof bytes);
 }
 
+}  // namespace
+
 std::string id_key(std::string_view prefix, std::uint64_t id) {
   std::string key(prefix);
   append_ordered(key, id);
   return key;
 }
-
-}  // namespace
 
 std::string table_key(std::string_view name) {
   return std::string(table_prefix).append(name);

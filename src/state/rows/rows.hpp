@@ -40,12 +40,14 @@ inline constexpr std::string_view request_log_prefix = "named log/";
 inline constexpr std::string_view request_chunk_prefix = "named chunk/";
 inline constexpr std::string_view signature_prefix = "signature/";
 inline constexpr std::string_view timer_prefix = "timer/";
+inline constexpr std::string_view timer_tag_prefix = "tag/";
 inline constexpr std::string_view failed_timer_prefix = "failed/";
 inline constexpr std::string_view failed_timers_revision_key = "failed revision";
 inline constexpr std::string_view schema_prefix = "schema/";
 
 std::string table_key(std::string_view name);
 /// In keys, an id is eight bytes with the highest byte first. So rows are sorted by id.
+std::string id_key(std::string_view prefix, std::uint64_t id);
 std::string session_key(std::uint64_t session);
 std::string node_key(NodeId node_id);
 /// These keys sort in the order in which requests expire.

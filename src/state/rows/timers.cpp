@@ -3,6 +3,7 @@
 #include "base/codec.hpp"
 #include "commands/command_label.hpp"
 #include "flotilla/detail/cause.hpp"
+#include "flotilla/detail/sha.hpp"
 #include "state/values/payload.hpp"
 
 namespace flotilla::state {
@@ -14,6 +15,8 @@ constexpr std::size_t due_bytes_max = 4u << 20;
 /// Many timers may have to wait for their command, so this limits how long one search takes.
 constexpr std::size_t skipped_max = 10'000;
 constexpr std::size_t timer_key_bytes = timer_prefix.size() + timer_id_bytes;
+constexpr std::size_t due_bytes = sizeof(std::uint64_t);
+constexpr std::size_t tag_bytes = timer_id_bytes - due_bytes;
 
 /// Calls visit(StoredRow) for the timers from this key on, until it returns false. Returns lmdb::wrong_row if it meets a
 /// damaged one. If the prefix of a key has changed, the timers seem to begin after that row or to end before it.
@@ -41,6 +44,46 @@ std::uint64_t due_time(std::string_view id) {
   return id_of_key(id.substr(0, sizeof(std::uint64_t)), {}).value_or(0);
 }
 
+std::string tag_of_key(std::string_view key) {
+  // Callers may choose the keys, so they must not be able to find two with the same hash.
+  return static_cast<char>(TimerOwner::key) + detail::sha256(key).substr(0, tag_bytes - 1);
+}
+
+std::string tag_of(TimerOwner owner, std::int64_t number) {
+  std::string head(tag_bytes - sizeof number, '\0');
+  head[0] = static_cast<char>(owner);
+  return id_key(head, static_cast<std::uint64_t>(number));
+}
+
+std::optional<std::int64_t> number_of(TimerOwner owner, std::string_view id) {
+  if (id.size() != timer_id_bytes || id[due_bytes] != static_cast<char>(owner)) return std::nullopt;
+  return static_cast<std::int64_t>(id_of_key(id.substr(timer_id_bytes - sizeof(std::int64_t)), {}).value_or(0));
+}
+
+std::optional<std::string> tag_key_of(std::string_view id) {
+  if (id.size() != timer_id_bytes || static_cast<TimerOwner>(id[due_bytes]) < TimerOwner::key) return std::nullopt;
+  return std::string(timer_tag_prefix).append(id.substr(due_bytes));
+}
+
+int put_timer(const Rows& rows, std::string_view id, std::string_view content) {
+  const int code = rows.put(timer_key(id), content);
+  const auto tag_key = tag_key_of(id);
+  return code != 0 || !tag_key ? code : rows.put(*tag_key, id.substr(0, due_bytes));
+}
+
+int remove_timer(const Rows& rows, std::string_view id) {
+  const int code = rows.remove(timer_key(id));
+  const auto tag_key = tag_key_of(id);
+  return code != 0 || !tag_key ? code : rows.remove(*tag_key);
+}
+
+int find_tagged_timer(const Rows& rows, std::string_view tag, std::string& id) {
+  std::string_view due;
+  const int code = rows.get(std::string(timer_tag_prefix).append(tag), due);
+  id = code == 0 ? std::string(due).append(tag) : std::string();
+  return code == MDB_NOTFOUND ? 0 : code;
+}
+
 bool is_sound_timer(std::string_view key, std::string_view value) {
   return key.size() == timer_key_bytes &&
          decode_command(encode_timer(key.substr(timer_prefix.size()), value).view()).has_value();
@@ -63,7 +106,7 @@ int list_timers(const Rows& rows, std::size_t count_max, std::string_view after,
     const std::string_view id = row.key.substr(timer_prefix.size());
     const SharedBytes payload = encode_timer(id, row.value());
     const auto call = decode_command(payload.view());
-    if (!call || id == after || is_schema_command(call->name)) return true;
+    if (!call || id == after || is_schema_command(call->name) || call->name == lease_clock_command) return true;
     const LogTime time{std::chrono::microseconds(static_cast<std::int64_t>(due_time(id)))};
     timers.push_back({Bytes(id), time, std::string(call->name), {call->args.begin(), call->args.end()}});
     return true;

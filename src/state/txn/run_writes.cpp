@@ -24,6 +24,8 @@ state::runs::Entries* WriteTxnState::added_entries(MDB_dbi dbi) const noexcept {
 void WriteTxnState::add_entry(MDB_dbi dbi, std::string_view key, std::string_view value) {
   auto& entries = added_[dbi];
   if (!entries) entries = std::make_shared<state::runs::Entries>();
+  if (undo_log_.is_open())
+    remember({state::UndoStep::Target::entry, true, TableKind::plain, dbi, Bytes(key), Bytes(value)});
   entries->add(key, value);
   changed(Write::Operation::put, dbi, key, value, {key, value});
 }
@@ -40,7 +42,14 @@ state::runs::RunSet WriteTxnState::runs_of(MDB_dbi dbi) {
 
 Result<bool> WriteTxnState::remove_entry(MDB_dbi dbi, std::string_view key, std::optional<std::string_view> value) try {
   before_write();
-  if (state::runs::Entries* const added = added_entries(dbi); added == nullptr || !added->remove(key, value)) {
+  state::runs::Entries* const added = added_entries(dbi);
+  if (added != nullptr && undo_log_.is_open()) {
+    const auto at = added->by_key().find(key);
+    const auto known = at == added->by_key().end() ? std::nullopt : std::optional(added->all()[at->second].value());
+    if (known && value.value_or(*known) == known)
+      remember({state::UndoStep::Target::entry, false, TableKind::plain, dbi, Bytes(key), Bytes(*known)});
+  }
+  if (added == nullptr || !added->remove(key, value)) {
     state::runs::RunSet runs = runs_of(dbi);
     const bool existed = runs.remove(key, value);
     if (const int code = runs.finish(); code != 0) return failed(code, "remove from a sorted run");

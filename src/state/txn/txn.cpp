@@ -52,6 +52,10 @@ T value_or_throw(Result<T> done) {
   return std::move(*done);
 }
 
+std::uint64_t due_of(LogTime time) {
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(time.time_since_epoch().count(), 0));
+}
+
 std::vector<ReadTxn::Timer> list_timers(detail::TxnState& txn, std::size_t count_max, std::string_view after) {
   if (txn.query() != nullptr) txn.query()->read_unreported();
   std::vector<ReadTxn::Timer> timers;
@@ -477,11 +481,28 @@ Bytes WriteTxn::schedule(LogTime time, std::string_view command, std::initialize
 }
 
 Bytes WriteTxn::schedule(LogTime time, std::string_view command, std::span<const std::string_view> args) {
-  const auto due = std::max<std::int64_t>(time.time_since_epoch().count(), 0);
-  return value_or_throw(running().schedule(static_cast<std::uint64_t>(due), command, args));
+  return value_or_throw(running().schedule(due_of(time), command, args));
+}
+
+void WriteTxn::reschedule(std::string_view key, LogTime time, std::string_view command,
+                          std::span<const std::string_view> args) {
+  value_or_throw(running().schedule(due_of(time), command, args, state::tag_of_key(key)));
+}
+
+bool WriteTxn::unschedule(std::string_view key) {
+  return value_or_throw(running_beyond_tables().cancel_tagged(state::tag_of_key(key)));
+}
+
+Result<void> WriteTxn::run_savepoint(Result<void> (*run)(void*), void* part) {
+  return running().run_savepoint(*this, [run, part] { return run(part); });
 }
 
 bool WriteTxn::cancel(std::string_view timer) {
+  if (state::number_of(state::TimerOwner::job, timer) || state::number_of(state::TimerOwner::lease, timer)) {
+    throw model::Rejected::without_data(
+        Errc::invalid_argument,
+        "this timer belongs to a job or a lease: use model::cancel_job() or model::cancel_lease()");
+  }
   return value_or_throw(running_beyond_tables().cancel(timer));
 }
 

@@ -17,9 +17,7 @@
 #include "flotilla/command.hpp"
 #include "flotilla/detail/running_entry.hpp"
 #include "state/access/token_rows.hpp"
-#include "state/rows/failed_timers.hpp"
 #include "state/rows/rows.hpp"
-#include "state/rows/timers.hpp"
 #include "state/values/payload.hpp"
 
 namespace flotilla::detail {
@@ -35,8 +33,6 @@ constexpr unsigned refused = std::numeric_limits<unsigned>::max();  ///< the tab
 
 /// Number of commands that this process has begun.
 std::atomic<std::uint64_t> commands_begun = 0;
-
-constexpr std::size_t large_value_bytes_min = 8u << 10;
 
 std::chrono::nanoseconds processor_time() noexcept {
   timespec now{};
@@ -96,6 +92,7 @@ std::string_view WriteTxnState::keep(unsigned handle, std::string_view key, std:
 
 void WriteTxnState::begin_command(Term term, Index index, std::uint64_t time, const state::EntryRules& rules) {
   FLOTILLA_ASSERT(missing_.empty());
+  FLOTILLA_ASSERT(!undo_log_.is_open());
   FLOTILLA_ASSERT(!fault_);
   misuse_.reset();
   if (!added_.empty()) added_.clear();
@@ -144,6 +141,11 @@ Result<void> WriteTxnState::act_for(const state::CallerName& caller, std::string
   caller_ = caller.name;
   spares_tokens_ = !is_tokens_command(command);
   if (command == tokens_command) return {};  // see permit_token_change()
+  if (is_holders_command(command)) {         // each lease knows who may use it
+    findings_.may_use_any_lease =
+        state::permit(caller_, token->rights, {model::Permission::Kind::command, command}, nullptr).has_value();
+    return {};
+  }
   if (!caller.is_confined)
     return state::permit(caller_, token->rights, {model::Permission::Kind::command, command}, nullptr);
   confinement_ = std::move(token->rights);
@@ -210,120 +212,6 @@ Result<bool> WriteTxnState::has_feature(std::string_view name) {
   if (program_.voters->own().feature(name) != nullptr) return false;
   return misused(Errc::invalid_argument,
                  fmt::format("the feature '{}' is not registered: pass it to Commands::add()", name));
-}
-
-Result<std::optional<std::vector<Bytes>>> WriteTxnState::common_arguments(std::string_view command,
-                                                                          std::span<const std::string_view> args) {
-  if (program_.voters == nullptr) return std::nullopt;
-  const auto* const dispute = rules_.is_strict ? program_.voters->dispute(command) : nullptr;
-  const auto* const own_dispute = program_.voters->own_dispute(command);
-  if (dispute == nullptr && own_dispute == nullptr) return std::nullopt;
-  auto common = rules_.pads_timers ? program_.signatures->for_timer(command, args) : std::nullopt;
-  if (common && *common) return std::move(**common);
-  if (dispute == nullptr) refuse_entry("starts a timer, but in this program, " + own_dispute->why);
-  came_too_early();
-  return misused(Errc::command_failed, fmt::format("a timer was not started, because between the voters' programs, {}. "
-                                                   "Call it again when all voters run the same program",
-                                                   dispute->why));
-}
-
-Result<void> WriteTxnState::keep_unknown_fields(std::string_view command, std::span<const std::string_view> args) {
-  if (findings_.unknown_fields.empty() || catalog_->schema == nullptr) return {};
-  for (const encoding::UnknownField& unknown : findings_.unknown_fields) {
-    if (!catalog_->schema->has_field(unknown.name) || !program_.signatures->passes_default(command, args, unknown))
-      continue;
-    return misused(
-        Errc::invalid_argument,
-        fmt::format("the caller has left out the newer field {} of its arguments, and a later call of {} could "
-                    "erase a stored value with the default. Rebuild the caller. In JSON, pass that field",
-                    unknown.name, command));
-  }
-  return {};
-}
-
-Result<Bytes> WriteTxnState::schedule(std::uint64_t due, std::string_view command,
-                                      std::span<const std::string_view> args) {
-  if (fault_) return fail(*fault_);
-  if (auto kept = keep_unknown_fields(command, args); !kept) return fail(kept.error());
-  const auto common = common_arguments(command, args);
-  if (!common) return fail(common.error());
-  std::vector<std::string_view> views;
-  if (*common) args = views = {(*common)->begin(), (*common)->end()};
-  const std::string content = state::encode_content(command, args);
-  count_write(content.size());
-  const auto refuse = [this](std::string_view rule, std::size_t most, std::string_view unit, std::size_t found) {
-    return misused(Errc::invalid_argument,
-                   fmt::format("a timer was not started: {} {} {}, not {}", rule, most, unit, found));
-  };
-  if (command.empty() || command.size() > Commands::name_bytes_max)
-    return refuse("the name of a command has 1 to", Commands::name_bytes_max, "bytes", command.size());
-  if (parse_label(command).version != 1) {
-    return misused(Errc::invalid_argument,
-                   fmt::format("a timer was not started: name its command without a version, not as '{}'", command));
-  }
-  if (args.size() > state::args_max) return refuse("a command has at most", state::args_max, "arguments", args.size());
-  if (content.size() > timer_bytes_max)
-    return refuse("its name and arguments, with their lengths, have at most", timer_bytes_max, "bytes", content.size());
-  const std::string key = state::timer_key(due, index_, timers_++);
-  const std::string_view id = std::string_view(key).substr(state::timer_prefix.size());
-  if (auto stored = store_timer(id, content); !stored) return fail(stored.error());
-  if (recorder_ != nullptr) {  // the hash is for CommandRun::timer_arguments
-    recorder_->add(index_, time_, Operation::schedule, command, id,
-                   std::to_string(XXH3_64bits(content.data(), content.size())));
-  }
-  return Bytes(id);
-}
-
-Result<void> WriteTxnState::store_timer(std::string_view id, std::string_view content) {
-  const std::string key = state::timer_key(id);
-  before_write();
-  wrote_ = timers_changed_ = true;
-  if (const int code = rows().put(key, content); code != 0) return failed(code, "start a timer");
-  written_.add(Operation::schedule, 0, {id, content});
-  if (effects_ != nullptr) effects_->add(state::EffectOp::Kind::schedule, id, content);
-  return {};
-}
-
-Result<bool> WriteTxnState::cancel(std::string_view id) {
-  if (fault_) return fail(*fault_);
-  count_write(id.size());
-  const std::string key = state::timer_key(id);
-  const state::Rows rows = this->rows();
-  std::string_view content;
-  if (!key_fits(key)) return false;
-  int code = rows.get(key, content);
-  if (code == MDB_NOTFOUND) return false;
-  before_write();
-  wrote_ = timers_changed_ = true;
-  if (code == 0) code = rows.remove(key);
-  if (code != 0) return failed(code, "cancel a timer");
-  written_.add(Operation::cancel, 0, {id});
-  if (effects_ != nullptr) effects_->add(state::EffectOp::Kind::cancel, id);
-  if (recorder_ != nullptr) recorder_->add(index_, time_, Operation::cancel, {}, id, {});
-  return true;
-}
-
-Result<void> WriteTxnState::keep_failed_timer(std::string_view id, std::string_view failure) {
-  before_write();
-  if (const int code = failed_timer_changes_.note(rows(), id); code != 0) return failed(code, "keep a failed timer");
-  large_value_bytes_ += failure.size() >= large_value_bytes_min ? failure.size() : 0;
-  if (const int code = state::store_failed_timer(rows(), id, failure); code != 0)
-    return failed(code, "keep a failed timer");
-  const std::string value = static_cast<char>(state::TimerEnd::failed) + std::string(failure);
-  if (effects_ != nullptr) effects_->add(state::EffectOp::Kind::end_timer, id, value);
-  return {};
-}
-
-Result<void> WriteTxnState::forget_failed_timer(std::string_view id) {
-  if (fault_) return fail(*fault_);
-  before_write();
-  wrote_ = true;
-  if (const int code = failed_timer_changes_.note(rows(), id); code != 0) return failed(code, "remove a failed timer");
-  if (const int code = state::remove_failed_timer(rows(), id, index_); code != 0)
-    return failed(code, "remove a failed timer");
-  const auto value = static_cast<char>(state::TimerEnd::forgotten);
-  if (effects_ != nullptr) effects_->add(state::EffectOp::Kind::end_timer, id, {&value, 1});
-  return {};
 }
 
 std::uint64_t WriteTxnState::random() noexcept {
@@ -544,6 +432,7 @@ Result<MDB_dbi> WriteTxnState::ensure(unsigned handle) {
   readers_need_catalog_ = true;
   opened_.at(dbi) = &staged().add(missing.name, {dbi, missing.kind, mdb_txn_id(txn)});
   record_effect(state::EffectOp::Kind::create, dbi, {}, {});
+  if (undo_log_.is_open()) undo_log_.created.push_back(dbi);
   missing.dbi = dbi;
   table_hashes_.at(dbi) = state::WrittenHash::table(missing.name, missing.kind);
   return dbi;
@@ -567,6 +456,8 @@ void WriteTxnState::detoured(MDB_dbi dbi, std::string_view key, std::size_t valu
 }
 
 int WriteTxnState::write_pair(MDB_dbi dbi, TableKind kind, state::PairWrite write) {
+  if (undo_log_.is_open()) [[unlikely]]
+    remember_pair(dbi, kind, write);
   if (write.removes) return kind == TableKind::plain ? txn_.write(dbi, kind, write, this) : write_mirrored(dbi, write);
   const state::PairChecksum checksum(write.key, *write.value);
   checksums_.add(dbi, write.key, state::share_of(write.key, checksum.number()));
@@ -655,6 +546,7 @@ Result<void> WriteTxnState::clear(unsigned handle, TableKind kind) {
     if (known != 0) checksums_.clear(known);
     return {};
   }
+  if (undo_log_.is_open()) remember_table(known, kind);
   before_write();
   wrote_ = true;
   forget_entries(known);

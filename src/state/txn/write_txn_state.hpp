@@ -31,6 +31,7 @@
 #include "state/txn/environment.hpp"
 #include "state/txn/kept_views.hpp"
 #include "state/txn/txn_state.hpp"
+#include "state/txn/undo_log.hpp"
 #include "state/values/digest.hpp"
 #include "state/values/effects.hpp"
 #include "state/values/entry_rules.hpp"
@@ -99,6 +100,8 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
     bool is_early = false;
     std::string refusal;
     std::string caveat;
+    std::string_view timer;         ///< the id of the one that runs the command
+    bool may_use_any_lease = true;  ///< otherwise, only those that the caller has got
     /// The fields that the caller's program lacks in the arguments. Their defaults must not replace a stored value.
     std::span<const encoding::UnknownField> unknown_fields;
     /// What the command has done with such a field, by its table and its name.
@@ -165,12 +168,18 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   Result<bool> remove(unsigned handle, TableKind kind, std::string_view key, std::string_view value);
   Result<void> clear(unsigned handle, TableKind kind);
   void notify(std::string_view topic, std::string_view message);
-  /// Returns the id of the timer. `due` is in log time.
-  Result<Bytes> schedule(std::uint64_t due, std::string_view command, std::span<const std::string_view> args);
+  /// Returns the id of the timer. `due` is in log time. One with a `tag` replaces the timer that has it; see rows/timers.hpp.
+  Result<Bytes> schedule(std::uint64_t due, std::string_view command, std::span<const std::string_view> args,
+                         std::string_view tag = {});
+  /// These two return whether a timer has the tag.
+  Result<bool> cancel_tagged(std::string_view tag);
+  Result<bool> move_tagged(std::string_view tag, std::uint64_t due);
   /// The part of schedule() that writes. `content` is the row.
   Result<void> store_timer(std::string_view id, std::string_view content);
   /// Returns whether the timer existed.
   Result<bool> cancel(std::string_view id);
+  /// See WriteTxn::savepoint().
+  Result<void> run_savepoint(WriteTxn& txn, const std::function<Result<void>()>& part);
   /// Stores an encoded TimerFailure, and records that as the end of the timer. It needs no running command, and no digest
   /// covers it or the next function.
   Result<void> keep_failed_timer(std::string_view id, std::string_view failure);
@@ -199,6 +208,8 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   std::shared_ptr<const state::Catalog> staged_catalog() const noexcept { return catalog_; }
 
  private:
+  static constexpr std::size_t large_value_bytes_min = 8U << 10;
+
   struct Missing {
     std::string name;
     TableKind kind;
@@ -249,6 +260,12 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   void replaces(MDB_dbi dbi, std::string_view key, std::string_view value) override;
   void replaced_earlier(MDB_dbi dbi, std::string_view key, std::string_view value) override;
   void detoured(MDB_dbi dbi, std::string_view key, std::size_t value_bytes) override;
+  // Within a savepoint, these note how to undo a write that is about to happen.
+  void remember(state::UndoStep step);
+  void remember_pair(MDB_dbi dbi, TableKind kind, const state::PairWrite& write);
+  void remember_table(MDB_dbi dbi, TableKind kind);
+  void remember_rows(std::initializer_list<std::optional<std::string>> keys);
+  void undo(const state::UndoStep& step);
   tl::unexpected<Error> misused(Errc code, std::string message);
   tl::unexpected<Error> failed(int code, std::string_view doing);
   /// To be called before each call of LMDB that may write.
@@ -281,6 +298,7 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   std::map<MDB_dbi, std::shared_ptr<state::runs::Entries>> added_;
   std::optional<Error> misuse_;
   Findings findings_;
+  state::UndoLog undo_log_;
   std::string_view caller_;
   std::optional<model::Rights> confinement_;  ///< see CallerName::is_confined
   bool spares_tokens_ = false;  ///< it must not write to their table, or a token could give itself more rights

@@ -123,4 +123,13 @@ void throw_missing(std::string_view table, std::string_view key) {
                                           : fmt::format("the table {} has no row {}", table, text));
 }
 
+void throw_too_many_to_remove(std::string_view table) {
+  throw model::Rejected::without_data(
+      Errc::command_failed,
+      fmt::format(
+          "nothing was removed from {}, because the selection has more than {} rows, and all other commands would "
+          "wait. Start a job with model::removal(), or use remove_first()",
+          table, model::removed_rows_max));
+}
+
 }  // namespace flotilla::detail

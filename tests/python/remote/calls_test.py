@@ -16,7 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 import flotilla
 from flotilla import aio
 from flotilla.remote import Change, Client, Denied, Error, OutcomeUnknown, Unavailable
-from remote_case import PATIENCE, RemoteCase, aio_client, auction, main, shop
+from remote_case import PATIENCE, OnLoop, RemoteCase, aio_client, auction, main, program, shop, wait_until
 
 
 @dataclasses.dataclass
@@ -30,6 +30,24 @@ def user(number, city='Oslo'):
 
 
 class Blocking(RemoteCase):
+    def test_a_holder_learns_what_becomes_of_its_lease(self):
+        leases = program.Program(sys.argv[2], {'VERSION': 'leases'})
+        member = self.serve(leases)
+        client, told = self.client(member), ['held']
+        kept = client.keep_alive(client.call('grant', 3), told.append)
+        member.kill()
+        wait_until('the lease may be lost', lambda: told[-1] == 'uncertain')
+        self.assertFalse(kept.is_held)
+        member.start(leases)
+        wait_until('it is held again', lambda: told[-1] == 'held')
+        self.assertTrue(client.call('revoke', kept.id))
+        wait_until('it has ended', lambda: told[-1] == 'ended')
+        self.assertEqual(self.raised(Error, client.keep_alive, kept.id).code, 'not_found')
+        other = client.keep_alive(client.call('grant', 3600))
+        OnLoop(other).release() if isinstance(client, OnLoop) else other.release()
+        wait_until('its call has run', lambda: client.get('expired', str(other.id)) == b'yes')
+        self.assertGreater(getattr(client, 'target', client).index, 3)
+
     def test_values_arrive_as_they_are_or_are_refused(self):
         client = self.client(self.serve(shop()))
         thing = {'weight': 0.5, 'price': 0.1, 'serial': 2**64 - 1, 'labels': {-7: b'\xff\0'}, 'flags': {'ä': True},
