@@ -19,7 +19,7 @@ struct Job {
 };
 struct Claim {
   Job job;
-  LeaseId lease = 0;
+  model::LeaseId lease = 0;
 };
 
 constexpr auto ready = model::table<JobId, Job>("ready");

@@ -9,28 +9,28 @@ using namespace std::chrono_literals;
 
 struct Lock {
   std::string owner;
-  LeaseId lease = 0;  // increases whenever the lock changes hands
+  model::LeaseId lease = 0;  // increases whenever the lock changes hands
 };
 
 constexpr auto locks = model::table<std::string, Lock>("locks");
 constexpr auto plans = model::table<std::string, std::string>("plans");
 
-constexpr Command<LeaseId(std::string, std::string, std::chrono::milliseconds)> acquire{"acquire", "name", "owner",
-                                                                                        "lifetime"};
+constexpr Command<model::LeaseId(std::string, std::string, std::chrono::milliseconds)> acquire{"acquire", "name",
+                                                                                               "owner", "lifetime"};
 constexpr Command<void(std::string)> unlock{"unlock"};
-constexpr Command<bool(LeaseId, std::string)> publish{"publish"};
+constexpr Command<bool(model::LeaseId, std::string)> publish{"publish"};
 
-Result<LeaseId> run_acquire(WriteTxn& txn, const std::string& name, const std::string& owner,
-                            std::chrono::milliseconds lifetime) {
+Result<model::LeaseId> run_acquire(WriteTxn& txn, const std::string& name, const std::string& owner,
+                                   std::chrono::milliseconds lifetime) {
   // A waiting call tries again when the row changes.
   if (const auto lock = locks(txn).get(name)) return fail(Errc::not_found, lock->owner + " has the lock");
-  const LeaseId lease = model::grant_lease(txn, lifetime, unlock(name));
+  const model::LeaseId lease = model::grant_lease(txn, lifetime, unlock(name));
   locks(txn).put(name, {owner, lease});
   return lease;
 }
 
 /// Only the leader may publish. The check and the write are one transaction, so a deposed leader cannot slip through.
-bool run_publish(WriteTxn& txn, LeaseId lease, const std::string& plan) {
+bool run_publish(WriteTxn& txn, model::LeaseId lease, const std::string& plan) {
   const auto lock = locks(txn).get("scheduler");
   if (!lock || lock->lease != lease) return false;
   plans(txn).put("current", plan);
@@ -38,8 +38,8 @@ bool run_publish(WriteTxn& txn, LeaseId lease, const std::string& plan) {
 }
 
 /// Blocks until `candidate` leads. It does so as long as the result lives.
-KeptLease campaign(DB& db, const std::string& candidate, std::chrono::milliseconds lifetime) {
-  const LeaseId lease = db.call_waiting(acquire("scheduler", candidate, lifetime), {.timeout = 1min}).value();
+model::KeptLease campaign(DB& db, const std::string& candidate, std::chrono::milliseconds lifetime) {
+  const model::LeaseId lease = db.call_waiting(acquire("scheduler", candidate, lifetime), {.timeout = 1min}).value();
   return db.keep_alive(lease).value();
 }
 
@@ -49,13 +49,13 @@ int main() {
   commands.add_removing(unlock, [](WriteTxn& txn, const std::string& name) { locks(txn).remove(name); });
   DB db = DB::open({.data_dir = "locks.data"}, commands).value();
 
-  KeptLease alice = campaign(db, "alice", 3s);
-  const LeaseId alices_lease = alice.id();
+  model::KeptLease alice = campaign(db, "alice", 3s);
+  const model::LeaseId alices_lease = alice.id();
   std::cout << "alice leads\n";
   std::cout << "bob is refused: " << db.call(acquire, "scheduler", "bob", 1min).error().message() << "\n";
 
   alice = {};  // Alice stalls, and renews her lease no more
-  KeptLease bob = campaign(db, "bob", 1min);
+  model::KeptLease bob = campaign(db, "bob", 1min);
   std::cout << "bob leads with a " << (bob.id() > alices_lease ? "higher" : "lower") << " number\n";
 
   std::cout << "alice publishes: " << (db.call(publish, alices_lease, "plan A").value() ? "ok" : "fenced off") << "\n";

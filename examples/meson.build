@@ -26,7 +26,7 @@ endforeach
 
 namespace_service = static_library('namespace', 'namespace/commands.cpp', 'namespace/queries.cpp',
   dependencies: flotilla_dep, cpp_args: '-O0')
-fuse_dep = dependency('fuse3', required: false)
+fuse_dep = dependency('fuse3', version: '>=3.14', required: false)
 foreach name, parts : {'nsd': ['nsd.cpp', []], 'namespace_test': ['test.cpp', flotilla_testing_dep]} + (
     fuse_dep.found() ? {'nsfs': ['nsfs.cpp', fuse_dep]} : {})
   ladder += {name: executable(name, 'namespace' / parts[0], link_with: namespace_service,

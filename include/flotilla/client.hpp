@@ -214,7 +214,7 @@ class Client : public TypedCalls<Client> {
   /// and a backup that cannot begin in time fails with no_leader. So give a slow handler a Client of its own.
   [[nodiscard]] Result<ClientSubscription> subscribe(Subscribe what, ClientFeedHandler handler);
   /// See DB::keep_alive(). With a token, it is also not_found if another caller has got the lease.
-  [[nodiscard]] Result<KeptLease> keep_alive(LeaseId lease, LeaseHandler handler = {});
+  [[nodiscard]] Result<model::KeptLease> keep_alive(model::LeaseId lease, model::LeaseHandler handler = {});
   /// Returns a log entry that includes all commands for which this client has got a result. With it as QueryOptions::at_least, a query
   /// sees those writes on any member.
   Index index() const;

@@ -92,6 +92,7 @@ struct News {
 /// call.
 using FeedHandler = std::function<void(const News&)>;
 
+namespace model {
 /// The keys of a table with low <= key < high. model::keys_of() makes one for a declared table.
 struct KeyRange {
   std::string table = {};
@@ -102,6 +103,7 @@ struct KeyRange {
   static KeyRange with_prefix(std::string table, std::string_view prefix);
   bool contains(std::string_view key) const { return key >= low && (!high || key < *high); }
 };
+}  // namespace model
 
 /// Selects changes to tables, messages on topics, or both. If it names neither, it selects everything.
 struct Subscribe {
@@ -116,9 +118,9 @@ struct Subscribe {
   std::optional<Index> after = {};
   /// Unless one of those is set, begin with the next change. With this or `after`, a Client never gets the contents of the tables.
   bool from_now = false;
-  std::vector<KeyRange> ranges = {};     ///< more tables, or parts of them
-  std::vector<std::string> topics = {};  ///< more topics
-  bool keys_only = false;                ///< the changes to tables come without their values
+  std::vector<model::KeyRange> ranges = {};  ///< more tables, or parts of them
+  std::vector<std::string> topics = {};      ///< more topics
+  bool keys_only = false;                    ///< the changes to tables come without their values
   /// For the library: the types in which a Client wants the rows of `table`, or else the messages of `topic`.
   SharedSignature signature = {};
 };

@@ -7,7 +7,11 @@
 
 #include "flotilla/error.hpp"
 
-namespace flotilla {
+namespace flotilla::detail {
+class LeaseHolding;  // src/client/lease_keeper.cpp
+}
+
+namespace flotilla::model {
 
 /// Names a lease, and is its fencing number: a later lease has a higher one. It is below 2^53, so JavaScript can hold it.
 using LeaseId = std::int64_t;
@@ -17,12 +21,9 @@ enum class LeaseState : std::uint8_t {
   uncertain,  ///< no renewal has been confirmed in time. Stop relying on the lease until it is held again
   ended,      ///< this is final
 };
-/// Learns of each change of the state. It runs on the thread that renews all leases of its Client or DB, so it must not block.
+/// Gets `held` within keep_alive(), and then each change of the state. Those come on the thread that renews all leases of its Client or DB,
+/// so it must not block.
 using LeaseHandler = std::function<void(LeaseState)>;
-
-namespace detail {
-class LeaseHolding;  // src/client/lease_keeper.hpp
-}
 
 /// Keeps a lease alive until this object is destroyed, or its Client or DB is closed. The lease then runs out. Move-only. Any thread
 /// may call its functions.
@@ -48,4 +49,4 @@ class [[nodiscard]] KeptLease {
   std::shared_ptr<detail::LeaseHolding> holding_;
 };
 
-}  // namespace flotilla
+}  // namespace flotilla::model

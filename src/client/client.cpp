@@ -459,10 +459,10 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   bool ticking_ = false;
   bool closed_ = false;
   std::atomic<std::uint64_t> index_ = 0;  ///< see Client::index(); only raised under the mutex
-  client::LeaseKeeper lease_keeper_{[this](const std::string& name, std::string_view argument, Done done) {
-                                      command(name, {&argument, 1}, std::move(done), {});
-                                    },
-                                    [this] { return is_in_completion(); }};
+  client::LeaseKeeper lease_keeper_{{[this](const std::string& name, std::string_view argument, Done done) {
+                                       command(name, {&argument, 1}, std::move(done), {});
+                                     },
+                                     [this] { return is_in_completion(); }, options_.log_sink}};
 };
 
 }  // namespace detail
@@ -763,7 +763,7 @@ Result<ClientSubscription> Client::subscribe(Subscribe what, ClientFeedHandler h
   return ClientSubscription(std::move(feed));
 }
 
-Result<KeptLease> Client::keep_alive(LeaseId lease, LeaseHandler handler) {
+Result<model::KeptLease> Client::keep_alive(model::LeaseId lease, model::LeaseHandler handler) {
   return impl_ ? impl_->lease_keeper().keep(lease, std::move(handler)) : fail(moved_from());
 }
 

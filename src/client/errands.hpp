@@ -86,6 +86,7 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
   Result<void> connected() const {
     if (auto denied = denial()) return fail(std::move(*denied));
     if (ended_) return fail(Errc::shutting_down, "the subscription has ended, or its client was closed");
+    if (const std::lock_guard lock(refusal_mutex_); type_refusal_) return fail(*type_refusal_);
     if (link_->has_leader() && restart_at_.load() == never) return {};
     return fail(
         client::with_reasons(Errc::no_leader, "the subscription gets no news now, and keeps trying", link_->reasons()));
@@ -131,6 +132,17 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
     log_line(log_sink_, LogLevel::error, "the handler of a subscription has thrown: {}. It continues with a reset",
              why);
   }
+  /// The subscription keeps trying, because another member or a later program may have the types.
+  void note_types(const Result<Bytes>& answer) {
+    if (!answer && !cause_of(answer.error()).has(Cause::other_types)) return;
+    std::optional<Error> before;
+    {
+      const std::lock_guard lock(refusal_mutex_);
+      before = std::exchange(type_refusal_, answer ? std::nullopt : std::optional(answer.error()));
+    }
+    if (!answer && !before)
+      log_line(log_sink_, LogLevel::warning, "a subscription gets no news: {}", answer.error().message());
+  }
   void deny(const Error& why) {
     if (end_with(why)) log_line(log_sink_, LogLevel::warning, "a subscription has ended: {}", why.message());
   }
@@ -138,6 +150,7 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
     Decoder in(frame.body.view());
     if (frame.type == client::answer_frame) {
       const Result<Bytes> answer = client::decode_result(in);
+      note_types(answer);
       if (!answer && cause_of(answer.error()).has(Cause::missed_changes)) ++refusals_;
       if (!answer) model::is_denied(answer.error()) ? deny(answer.error()) : link_->leave(answer.error());
     }
@@ -169,7 +182,9 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
   bool awaits_start_ = false;  ///< the handler learns when a subscription from now has begun
   bool owes_reset_ = false;    ///< the next member will not know that changes were missed
   ClientFeedHandler handler_;
-  std::mutex running_;  ///< held while the handler runs
+  mutable std::mutex refusal_mutex_;
+  std::optional<Error> type_refusal_;  ///< by the last member that has answered; guarded by refusal_mutex_
+  std::mutex running_;                 ///< held while the handler runs
   std::atomic<std::thread::id> caller_;
   std::atomic<Clock::time_point> restart_at_ = never;
   LogSink log_sink_;

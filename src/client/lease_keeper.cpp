@@ -17,6 +17,7 @@
 #include <fmt/format.h>
 
 #include "base/fork.hpp"
+#include "base/log_sink.hpp"
 #include "commands/lease_calls.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "flotilla/detail/thread.hpp"
@@ -42,20 +43,22 @@ milliseconds time_since_boot() {
 /// One lease that is kept alive.
 class detail::LeaseHolding {
  public:
-  LeaseHolding(LeaseId lease, LeaseHandler on_change, std::shared_ptr<client::LeaseKeeper::Agenda> owner)
+  LeaseHolding(model::LeaseId lease, model::LeaseHandler on_change, std::shared_ptr<client::LeaseKeeper::Agenda> owner)
       : id(lease), agenda(std::move(owner)), handler(std::move(on_change)) {}
 
-  LeaseState state(milliseconds now) const {
-    return has_ended ? LeaseState::ended : now < held_until.load() ? LeaseState::held : LeaseState::uncertain;
+  model::LeaseState state(milliseconds now) const {
+    return has_ended                 ? model::LeaseState::ended
+           : now < held_until.load() ? model::LeaseState::held
+                                     : model::LeaseState::uncertain;
   }
 
-  const LeaseId id;
+  const model::LeaseId id;
   const std::shared_ptr<client::LeaseKeeper::Agenda> agenda;
   std::atomic<milliseconds> held_until{};
   std::atomic<bool> has_ended = false;
   // Guarded by the agenda's mutex:
-  LeaseHandler handler;
-  LeaseState told = LeaseState::held;
+  model::LeaseHandler handler;
+  model::LeaseState told = model::LeaseState::held;
   milliseconds renew_at{};  ///< the maximum while a renewal is under way
   bool is_kept = true;
   std::optional<std::multimap<milliseconds, std::shared_ptr<LeaseHolding>>::iterator> place;
@@ -66,8 +69,22 @@ class client::LeaseKeeper::Agenda : public std::enable_shared_from_this<Agenda> 
  public:
   using Holding = std::shared_ptr<detail::LeaseHolding>;
 
-  Agenda(Send send, std::function<bool()> must_not_wait)
-      : send_(std::move(send)), must_not_wait_(std::move(must_not_wait)) {}
+  explicit Agenda(Owner owner) : owner_(std::move(owner)) {}
+
+  /// The other leases must still be renewed if it throws.
+  void call_handler(const model::LeaseHandler& handler, model::LeaseState state) {
+    const auto log = [this](std::string_view what) {
+      const std::shared_lock sending(sending_);
+      if (!is_closed_) log_line(owner_.log_sink, LogLevel::error, "the handler of a lease has thrown: {}", what);
+    };
+    try {
+      handler(state);
+    } catch (const std::exception& thrown) {
+      log(thrown.what());
+    } catch (...) {
+      log("something that is not a std::exception");
+    }
+  }
 
   bool is_closed() const { return is_closed_ || forked(); }
   bool forked() const { return forked_since(fork_generation_); }
@@ -78,8 +95,8 @@ class client::LeaseKeeper::Agenda : public std::enable_shared_from_this<Agenda> 
     {
       const std::shared_lock sending(sending_);
       if (is_closed_) return fail(Errc::shutting_down, "the client or the database was closed");
-      if (must_not_wait_()) return fail(Error(Errc::would_deadlock));
-      send_(command, argument, [promise](Result<Bytes> result) { promise->set_value(std::move(result)); });
+      if (owner_.must_not_wait()) return fail(Error(Errc::would_deadlock));
+      owner_.send(command, argument, [promise](Result<Bytes> result) { promise->set_value(std::move(result)); });
     }
     return promise->get_future().get();
   }
@@ -93,7 +110,7 @@ class client::LeaseKeeper::Agenda : public std::enable_shared_from_this<Agenda> 
 
   void remove(const Holding& lease) {
     if (forked()) return;
-    LeaseHandler last;  // destroyed after the lock is released, because it may own other leases
+    model::LeaseHandler last;  // destroyed after the lock is released, because it may own other leases
     std::unique_lock lock(mutex_);
     lease->is_kept = false;
     plan(lease);
@@ -128,9 +145,9 @@ class client::LeaseKeeper::Agenda : public std::enable_shared_from_this<Agenda> 
   /// Enters the next moment at which the thread must look at the lease.
   void plan(const Holding& lease) {
     if (lease->place) due_.erase(*std::exchange(lease->place, std::nullopt));
-    if (!lease->is_kept || is_closed_ || lease->told == LeaseState::ended) return;
+    if (!lease->is_kept || is_closed_ || lease->told == model::LeaseState::ended) return;
     milliseconds next =
-        lease->told == LeaseState::held ? std::min(lease->renew_at, lease->held_until.load()) : lease->renew_at;
+        lease->told == model::LeaseState::held ? std::min(lease->renew_at, lease->held_until.load()) : lease->renew_at;
     if (lease->state(time_since_boot()) != lease->told) next = {};
     lease->place = due_.emplace(next, lease);
     if (*lease->place == due_.begin()) wake_.notify_one();
@@ -164,18 +181,15 @@ class client::LeaseKeeper::Agenda : public std::enable_shared_from_this<Agenda> 
   }
 
   void tell(std::unique_lock<std::mutex>& lock, const Holding& lease) {
-    const LeaseState state = lease->state(time_since_boot());
+    const model::LeaseState state = lease->state(time_since_boot());
     const bool has_changed = std::exchange(lease->told, state) != state;
     plan(lease);
     if (!has_changed || !lease->handler) return;
     {
-      const LeaseHandler handler = lease->handler;  // the handler may destroy its lease
+      const model::LeaseHandler handler = lease->handler;  // the handler may destroy its lease
       telling_ = lease.get();
       lock.unlock();
-      try {
-        handler(state);
-      } catch (...) {  // NOLINT(bugprone-empty-catch): the other leases must still be renewed
-      }
+      call_handler(handler, state);
     }
     lock.lock();
     telling_ = nullptr;
@@ -183,7 +197,7 @@ class client::LeaseKeeper::Agenda : public std::enable_shared_from_this<Agenda> 
   }
 
   void renew(std::vector<Holding> leases) {
-    std::vector<LeaseId> ids;
+    std::vector<model::LeaseId> ids;
     ids.reserve(leases.size());
     for (const Holding& lease : leases) ids.push_back(lease->id);
     const auto done = [self = shared_from_this(), leases = std::move(leases),
@@ -191,7 +205,7 @@ class client::LeaseKeeper::Agenda : public std::enable_shared_from_this<Agenda> 
       self->take_answer(leases, sent, renew_leases_call.result(answer));
     };
     const std::shared_lock sending(sending_);
-    if (!is_closed_) send_(std::string(renew_leases_command), flotilla::encode_value(ids), done);
+    if (!is_closed_) owner_.send(std::string(renew_leases_command), flotilla::encode_value(ids), done);
   }
 
   void take_answer(const std::vector<Holding>& leases, milliseconds sent,
@@ -212,9 +226,8 @@ class client::LeaseKeeper::Agenda : public std::enable_shared_from_this<Agenda> 
   }
 
   const std::uint64_t fork_generation_ = fork_generation();
-  const Send send_;
-  const std::function<bool()> must_not_wait_;
-  std::shared_mutex sending_;  ///< keeps the owner of those two from closing while they run
+  const Owner owner_;
+  std::shared_mutex sending_;  ///< keeps the owner from closing while its functions run
   std::atomic<bool> is_closed_ = false;
   std::mutex mutex_;  ///< guards the rest
   std::condition_variable wake_;
@@ -225,10 +238,9 @@ class client::LeaseKeeper::Agenda : public std::enable_shared_from_this<Agenda> 
   std::thread::id thread_id_;
 };
 
-client::LeaseKeeper::LeaseKeeper(Send send, std::function<bool()> must_not_wait)
-    : agenda_(std::make_shared<Agenda>(std::move(send), std::move(must_not_wait))) {}
+client::LeaseKeeper::LeaseKeeper(Owner owner) : agenda_(std::make_shared<Agenda>(std::move(owner))) {}
 
-Result<KeptLease> client::LeaseKeeper::keep(LeaseId lease, LeaseHandler handler) {
+Result<model::KeptLease> client::LeaseKeeper::keep(model::LeaseId lease, model::LeaseHandler handler) {
   const milliseconds sent = time_since_boot();
   const auto lifetimes = renew_leases_call.result(
       agenda_->call(std::string(renew_leases_command), flotilla::encode_value(std::vector{lease})));
@@ -242,42 +254,43 @@ Result<KeptLease> client::LeaseKeeper::keep(LeaseId lease, LeaseHandler handler)
   if (time_since_boot() >= sent + trusted_part(lifetime))
     return fail(Errc::timeout,
                 fmt::format("the renewal of the lease {} took about as long as its lifetime. Try again", lease));
+  if (handler) agenda_->call_handler(handler, model::LeaseState::held);
   const auto holding = std::make_shared<detail::LeaseHolding>(lease, std::move(handler), agenda_);
   try {
     agenda_->add(holding, sent, lifetime);
   } catch (const std::system_error& refused) {
     return fail(Errc::io_error, fmt::format("no thread could be started to renew the lease: {}", refused.what()));
   }
-  return KeptLease(holding);
+  return model::KeptLease(holding);
 }
 
 void client::LeaseKeeper::close() {
   agenda_->close();
 }
 
-KeptLease::KeptLease(std::shared_ptr<detail::LeaseHolding> holding) : holding_(std::move(holding)) {}
+model::KeptLease::KeptLease(std::shared_ptr<detail::LeaseHolding> holding) : holding_(std::move(holding)) {}
 
-KeptLease& KeptLease::operator=(KeptLease&& other) noexcept {
+model::KeptLease& model::KeptLease::operator=(model::KeptLease&& other) noexcept {
   if (this != &other) {
-    const KeptLease old(std::exchange(holding_, std::move(other.holding_)));
+    const model::KeptLease old(std::exchange(holding_, std::move(other.holding_)));
   }
   return *this;
 }
 
-KeptLease::~KeptLease() {
+model::KeptLease::~KeptLease() {
   if (holding_) holding_->agenda->remove(holding_);
 }
 
-LeaseId KeptLease::id() const {
+model::LeaseId model::KeptLease::id() const {
   return holding_ ? holding_->id : 0;
 }
 
-LeaseState KeptLease::state() const {
-  const LeaseState state = holding_ ? holding_->state(time_since_boot()) : LeaseState::ended;
-  return state == LeaseState::held && holding_->agenda->is_closed() ? LeaseState::uncertain : state;
+model::LeaseState model::KeptLease::state() const {
+  const model::LeaseState state = holding_ ? holding_->state(time_since_boot()) : model::LeaseState::ended;
+  return state == model::LeaseState::held && holding_->agenda->is_closed() ? model::LeaseState::uncertain : state;
 }
 
-Result<void> KeptLease::release() {
+Result<void> model::KeptLease::release() {
   if (!holding_) return {};
   holding_->agenda->remove(holding_);
   holding_->has_ended = true;

@@ -23,16 +23,21 @@ constexpr std::chrono::milliseconds trusted_part(std::chrono::milliseconds lifet
 /// Thread: any.
 class LeaseKeeper {
  public:
-  /// Calls a command that has one argument. It must not wait.
-  using Send = std::function<void(const std::string& command, std::string_view argument, Completion done)>;
-  /// `must_not_wait` says whether the calling thread is needed for the result of a command. Neither function is called after close().
-  LeaseKeeper(Send send, std::function<bool()> must_not_wait);
+  /// What it needs from its Client or DB. None of these is called after close().
+  struct Owner {
+    /// Calls a command that has one argument. It must not wait.
+    std::function<void(const std::string& command, std::string_view argument, Completion done)> send;
+    /// Whether the calling thread is needed for the result of a command.
+    std::function<bool()> must_not_wait;
+    LogSink log_sink;
+  };
+  explicit LeaseKeeper(Owner owner);
   LeaseKeeper(const LeaseKeeper&) = delete;
   LeaseKeeper& operator=(const LeaseKeeper&) = delete;
   ~LeaseKeeper() { close(); }
 
   /// See DB::keep_alive().
-  Result<KeptLease> keep(LeaseId lease, LeaseHandler handler);
+  Result<model::KeptLease> keep(model::LeaseId lease, model::LeaseHandler handler);
   /// Stops all renewals, and waits until no handler runs, unless one is the caller.
   void close();
 

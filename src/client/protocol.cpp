@@ -131,7 +131,7 @@ std::string encode(const Subscribe& wanted, bool must_continue) {
   out.u8(wanted.after.has_value()).u64(wanted.after.value_or(Index()).value);
   out.u8(wanted.from_now).u8(wanted.keys_only).u8(must_continue);
   out.u32(static_cast<std::uint32_t>(wanted.ranges.size()));
-  for (const KeyRange& range : wanted.ranges)
+  for (const model::KeyRange& range : wanted.ranges)
     out.bytes(range.table).bytes(range.low).u8(range.high.has_value()).bytes(range.high.value_or(""));
   out.u32(static_cast<std::uint32_t>(wanted.topics.size()));
   for (const std::string& topic : wanted.topics) out.bytes(topic);
@@ -150,7 +150,7 @@ Subscribe decode_subscribe(Decoder& in, bool& must_continue) {
   wanted.keys_only = in.u8() != 0;
   must_continue = in.u8() != 0;
   for (std::uint32_t left = in.u32(); left > 0 && in.ok() && wanted.ranges.size() <= subscribed_names_max; --left) {
-    KeyRange& range = wanted.ranges.emplace_back(std::string(in.bytes()));
+    model::KeyRange& range = wanted.ranges.emplace_back(std::string(in.bytes()));
     range.low = in.bytes();
     const bool has_end = in.u8() != 0;
     if (const std::string_view high = in.bytes(); has_end) range.high = high;
@@ -166,7 +166,7 @@ Result<void> check(const Subscribe& wanted) {
   if (wanted.ranges.size() + wanted.topics.size() > subscribed_names_max)
     return fail(Errc::invalid_argument,
                 fmt::format("a subscription has at most {} ranges and topics", subscribed_names_max));
-  const auto is_wrong = [](const KeyRange& range) {
+  const auto is_wrong = [](const model::KeyRange& range) {
     return range.table.empty() || (range.high && *range.high < range.low);
   };
   if (std::ranges::any_of(wanted.ranges, is_wrong))

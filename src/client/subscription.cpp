@@ -7,8 +7,8 @@
 
 namespace flotilla {
 
-KeyRange KeyRange::with_prefix(std::string table, std::string_view prefix) {
-  KeyRange range{std::move(table), Bytes(prefix)};
+model::KeyRange model::KeyRange::with_prefix(std::string table, std::string_view prefix) {
+  model::KeyRange range{std::move(table), Bytes(prefix)};
   const std::size_t last = prefix.find_last_not_of('\xff');
   if (last == std::string_view::npos) return range;
   char& raised = range.high.emplace(prefix.substr(0, last + 1)).back();

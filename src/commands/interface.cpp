@@ -87,6 +87,13 @@ Result<Interface::Calls> Interface::calls_of(FunctionKind kind, std::string_view
   return calls->keeps_arguments() && calls->keeps_result() ? nullptr : calls;
 }
 
+Result<Interface::Calls> Interface::messages_of(std::string_view topic, const TypeSignature* caller) const {
+  const std::string name = query_of_topic(topic);
+  if (caller != nullptr && own(FunctionKind::query, name) == nullptr)
+    return fail(other_types(function_in_words(FunctionKind::query, name) + " is not registered", true));
+  return calls_of(FunctionKind::query, name, caller);
+}
+
 Result<Interface::Rows> Interface::rows_of(std::string_view table, const TypeSignature* caller) const {
   const auto own = caller == nullptr ? tables_.end() : tables_.find(table);
   if (own == tables_.end() || own->second.signature.hash == caller->hash) return nullptr;

@@ -38,6 +38,8 @@ class Interface {
   // These two return nullptr if there is nothing to convert, which includes a `caller` that is nullptr.
   [[nodiscard]] Result<Calls> calls_of(FunctionKind kind, std::string_view name, const TypeSignature* caller) const;
   [[nodiscard]] Result<Rows> rows_of(std::string_view table, const TypeSignature* caller) const;
+  /// The same for the messages of a typed topic, which are its results. It also fails if the topic is not registered.
+  [[nodiscard]] Result<Calls> messages_of(std::string_view topic, const TypeSignature* caller) const;
 
   /// Compares without judging. Requires: own() is not nullptr.
   Calls compare(FunctionKind kind, std::string_view name, const TypeSignature& caller) const;

@@ -205,7 +205,7 @@ Result<Subscription> DB::subscribe(Subscribe what, FeedHandler handler) {
   return impl_ ? impl_->subscribe(std::move(what), std::move(handler)) : fail(moved_from());
 }
 
-Result<KeptLease> DB::keep_alive(LeaseId lease, LeaseHandler handler) {
+Result<model::KeptLease> DB::keep_alive(model::LeaseId lease, model::LeaseHandler handler) {
   return impl_ ? impl_->lease_keeper().keep(lease, std::move(handler)) : fail(moved_from());
 }
 

@@ -418,6 +418,12 @@ Result<Subscription> DbImpl::subscribe(Subscribe wanted, FeedHandler handler) {
   if (auto refused = refuse()) return fail(std::move(*refused));
   if (!handler) return fail(Errc::invalid_argument, "a subscription needs a handler");
   if (auto valid = client::check(wanted); !valid) return fail(valid.error());
+  if (wanted.table.empty()) {
+    const auto other_types = interface().messages_of(wanted.topic, wanted.signature.get());
+    if (!other_types) return fail(other_types.error());
+    if (*other_types)
+      return fail(Errc::invalid_argument, "a DB subscribes with the model::Topic that it has registered");
+  }
   // A member that is closing drops the handler at once. Its destructor must not run under the lock.
   const auto shared = std::make_shared<FeedHandler>(std::move(handler));
   const std::lock_guard lock(last_mutex_);

@@ -194,10 +194,10 @@ class DbImpl {
   db::Renewals renewals_{[this](std::string_view ids, const CallOptions& call, Completion done) {
     send(renew_leases_command, {&ids, 1}, member::Done(std::move(done)), call);
   }};
-  client::LeaseKeeper lease_keeper_{[this](const std::string& name, std::string_view argument, Completion done) {
-                                      submit(name, {&argument, 1}, member::Done(std::move(done)), {});
-                                    },
-                                    [this] { return forked() || would_block_itself(); }};
+  client::LeaseKeeper lease_keeper_{{[this](const std::string& name, std::string_view argument, Completion done) {
+                                       submit(name, {&argument, 1}, member::Done(std::move(done)), {});
+                                     },
+                                     [this] { return would_block_itself(); }, member_->options().log_sink}};
 };
 
 struct DbAccess {

@@ -9,7 +9,7 @@
 namespace flotilla::db {
 
 bool Renewals::take(std::span<const std::string_view> args, member::Done& done, const model::Caller& caller) {
-  std::vector<LeaseId> ids;
+  std::vector<model::LeaseId> ids;
   if (args.size() != 1 || !decode_value(args[0], ids) || ids.size() > renewals_per_call_max) return false;
   const Credential credential(detail::Callers::identity_of(caller));
   {
@@ -27,7 +27,7 @@ bool Renewals::take(std::span<const std::string_view> args, member::Done& done, 
 
 void Renewals::send_next(const Credential& credential, const model::Caller& caller) {
   const auto calls = std::make_shared<std::vector<Call>>();
-  std::vector<LeaseId> ids;
+  std::vector<model::LeaseId> ids;
   {
     const std::lock_guard lock(mutex_);
     std::deque<Call>& waiting = waiting_.at(credential);

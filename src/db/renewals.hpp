@@ -32,7 +32,7 @@ class Renewals {
 
  private:
   struct Call {
-    std::vector<LeaseId> ids;
+    std::vector<model::LeaseId> ids;
     member::Done done;
   };
   using Credential = std::tuple<std::string, std::uint64_t, std::uint64_t>;

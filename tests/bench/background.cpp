@@ -47,7 +47,7 @@ constexpr auto rated_visits = model::table<int, RatedVisit>("visits", model::add
 constexpr auto counters = model::table<int, std::int64_t>("counters");
 constexpr Command<void(int, int)> fill{"fill", "first", "end"};
 constexpr Command<void(int)> count{"count"};
-constexpr Command<LeaseId()> grant{"grant"};
+constexpr Command<model::LeaseId()> grant{"grant"};
 constexpr Command<void()> expire{"expire"};
 constexpr model::Job<> purge{"purge"};
 
@@ -148,7 +148,7 @@ void say(const std::string& line) {
 
 void hold(Client client, std::size_t leases) {
   constexpr std::size_t threads = 64;
-  std::vector<KeptLease> kept(leases);
+  std::vector<model::KeptLease> kept(leases);
   std::atomic<int> doubts = 0;
   {
     std::vector<std::jthread> granting;
@@ -156,13 +156,17 @@ void hold(Client client, std::size_t leases) {
     for (std::size_t first = 0; first < threads; ++first) {
       granting.emplace_back([&, first] {
         for (std::size_t at = first; at < leases; at += threads)
-          kept[at] = client.keep_alive(client.call(grant).value(), [&](LeaseState /*state*/) { ++doubts; }).value();
+          kept[at] =
+              client
+                  .keep_alive(client.call(grant).value(),
+                              [&](model::LeaseState state) { doubts += state == model::LeaseState::held ? 0 : 1; })
+                  .value();
       });
     }
   }
   say("ready");
   static_cast<void>(std::getchar());
-  say(fmt::format("{} held, {} changes of state", std::ranges::count_if(kept, &KeptLease::is_held), doubts.load()));
+  say(fmt::format("{} held, {} doubts", std::ranges::count_if(kept, &model::KeptLease::is_held), doubts.load()));
   kept.clear();  // the handlers refer to `doubts`
 }
 

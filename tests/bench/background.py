@@ -23,7 +23,8 @@ def free_addresses(count):
 
 
 def start(stack, *words, **options):
-    process = stack.enter_context(subprocess.Popen(words, **options or {'stdout': subprocess.DEVNULL, 'stderr': subprocess.DEVNULL}))
+    silent = {'stdout': subprocess.DEVNULL, 'stderr': subprocess.DEVNULL}
+    process = stack.enter_context(subprocess.Popen(words, **options or silent))
     stack.callback(process.kill)
     return process
 
@@ -34,7 +35,7 @@ def processor_seconds(processes):
 
 
 def load_of(processes, wait):
-    """Returns how many processors they use during wait(SECONDS), after the same time to settle."""
+    """Returns how many processors they use during wait(SECONDS), after some time to settle."""
     wait(SECONDS / 2)
     before = processor_seconds(processes)
     wait(SECONDS)
@@ -50,13 +51,16 @@ class Members:
         self.wait()
 
     def start(self, at):
-        return start(self.stack, program, 'serve', f'{self.directory}/{at}', '--listen', self.addresses[at], '--cluster', self.all)
+        return start(self.stack, program, 'serve', f'{self.directory}/{at}', '--listen', self.addresses[at],
+                     '--cluster', self.all)
 
     def wait(self):
-        subprocess.run([program, 'status', '--wait', '--timeout', '60s', '-c', self.all], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run([program, 'status', '--wait', '--timeout', '60s', '-c', self.all], check=True,
+                       stdout=subprocess.DEVNULL)
 
     def client(self, verb, number):
-        process = start(self.stack, program, verb, self.all, str(number), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        process = start(self.stack, program, verb, self.all, str(number), stdin=subprocess.PIPE,
+                        stdout=subprocess.PIPE, text=True)
         if process.stdout.readline() != 'ready\n':
             sys.exit(f'`{verb}` has failed')
         return process
@@ -67,7 +71,7 @@ def varint(number):
 
 
 class EtcdHolder:
-    """Speaks just enough gRPC. It renews on one stream, as etcd's own client does, and packs many renewals into a frame."""
+    """Speaks just enough gRPC. It renews on one stream, as etcd's own client does, with many renewals in a frame."""
 
     def __init__(self, address):
         host, port = address.split(':')
@@ -75,7 +79,8 @@ class EtcdHolder:
         self.input, self.last_stream, self.granted, self.answered = b'', 1, 0, 0
         self.windows = {0: 65535, 1: 65535}
         self.unsent, self.renewed, self.begun = b'', 0, time.monotonic()
-        self.socket.sendall(b'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n' + self.frame(SETTINGS, 0, 0, struct.pack('>HI', 4, 2**31 - 1)) +
+        self.socket.sendall(b'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n' +
+                            self.frame(SETTINGS, 0, 0, struct.pack('>HI', 4, 2**31 - 1)) +
                             self.headers(1, 'LeaseKeepAlive'))
 
     @staticmethod
@@ -86,7 +91,8 @@ class EtcdHolder:
         fields = {':method': 'POST', ':scheme': 'http', ':path': f'/etcdserverpb.Lease/{method}', ':authority': 'etcd',
                   'content-type': 'application/grpc', 'te': 'trailers'}
         return self.frame(HEADERS, 4, stream, b''.join(
-            bytes([0, len(name)]) + name.encode() + bytes([len(value)]) + value.encode() for name, value in fields.items()))
+            bytes([0, len(name)]) + name.encode() + bytes([len(value)]) + value.encode()
+            for name, value in fields.items()))
 
     @staticmethod
     def message(body):
@@ -102,7 +108,8 @@ class EtcdHolder:
             self.windows[0] -= len(grant)
         due = int((time.monotonic() - self.begun) * LEASES * 3 / 10)
         numbers = (at % LEASES + 1 for at in range(self.renewed, due))
-        self.unsent += b''.join(self.message(b'\x08' + varint(one)) for one in numbers if one < self.answered - 200 or self.answered == LEASES)
+        self.unsent += b''.join(self.message(b'\x08' + varint(one)) for one in numbers
+                                if one < self.answered - 200 or self.answered == LEASES)
         self.renewed = due
         while size := min(len(self.unsent), 16384, *self.windows.values()):
             output += self.frame(DATA, 0, 1, self.unsent[:size])
@@ -140,21 +147,23 @@ def etcd_load(count):
         directory = stack.enter_context(tempfile.TemporaryDirectory())
         addresses = free_addresses(2 * count)
         clients, peers = addresses[:count], [f'http://{one}' for one in addresses[count:]]
-        members = [start(stack, 'etcd', '--name', str(at), '--data-dir', f'{directory}/{at}', '--listen-client-urls',
-                         f'http://{clients[at]}', '--advertise-client-urls', f'http://{clients[at]}', '--listen-peer-urls', peers[at],
-                         '--initial-advertise-peer-urls', peers[at], '--initial-cluster',
-                         ','.join(f'{name}={url}' for name, url in enumerate(peers))) for at in range(count)]
+        cluster = ','.join(f'{name}={url}' for name, url in enumerate(peers))
+        members = [start(stack, 'etcd', '--name', str(at), '--data-dir', f'{directory}/{at}', '--initial-cluster',
+                         cluster, '--listen-client-urls', f'http://{clients[at]}', '--advertise-client-urls',
+                         f'http://{clients[at]}', '--listen-peer-urls', peers[at], '--initial-advertise-peer-urls',
+                         peers[at]) for at in range(count)]
 
         def ask(*words):
-            return subprocess.run(['etcdctl', '--endpoints', ','.join(clients), *words], capture_output=True, text=True).stdout
+            command = ['etcdctl', '--endpoints', ','.join(clients), *words]
+            return subprocess.run(command, capture_output=True, text=True).stdout.splitlines()
 
-        while not (leaders := [line for line in ask('endpoint', 'status').splitlines() if line.split(', ')[4] == 'true']):
+        while not (leaders := [line for line in ask('endpoint', 'status') if line.split(', ')[4] == 'true']):
             time.sleep(0.5)
         holder = EtcdHolder(leaders[0].split(',')[0])
         while holder.answered < LEASES:
             holder.turn()
         load = load_of(members, holder.run_for)
-        return load, ask('lease', 'list').partition('\n')[0]
+        return load, ask('lease', 'list')[0]
 
 
 def leases():
@@ -165,8 +174,8 @@ def leases():
             own = load_of(members.processes, time.sleep)
             outcome = holder.communicate('')[0].strip()
         peer, peers_outcome = etcd_load(count)
-        print(f'{count} members keep {LEASES} leases alive with {own:.3f} processors ({outcome}), which is {own / peer:.2f} of '
-              f"etcd's {peer:.3f} ({peers_outcome})", flush=True)
+        print(f'{count} members keep {LEASES} leases alive with {own:.3f} processors ({outcome}), '
+              f"which is {own / peer:.2f} of etcd's {peer:.3f} ({peers_outcome})", flush=True)
 
 
 def watch():

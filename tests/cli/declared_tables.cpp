@@ -264,10 +264,11 @@ void add_plans(Commands& commands) {
 }
 
 void add_leases(Commands& commands) {
-  static constexpr Command<void(LeaseId)> expire{"expire"};
-  commands.add(model::leases).add(Command<bool(LeaseId)>{"revoke"}, model::end_lease);
-  commands.add(expire, [](WriteTxn& txn, LeaseId lease) { txn.table("expired").put(std::to_string(lease), "yes"); });
-  commands.add(Command<LeaseId(int)>{"grant"}, [](WriteTxn& txn, int seconds) {
+  static constexpr Command<void(model::LeaseId)> expire{"expire"};
+  commands.add(model::leases).add(Command<bool(model::LeaseId)>{"revoke"}, model::end_lease);
+  commands.add(expire,
+               [](WriteTxn& txn, model::LeaseId lease) { txn.table("expired").put(std::to_string(lease), "yes"); });
+  commands.add(Command<model::LeaseId(int)>{"grant"}, [](WriteTxn& txn, int seconds) {
     return model::grant_lease(txn, std::chrono::seconds(seconds), expire);
   });
 }

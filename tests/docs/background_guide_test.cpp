@@ -30,18 +30,18 @@ namespace {
 constexpr auto visits = model::table<std::pair<UserId, int>, Visit>("visits");
 constexpr auto by_page = model::unique("by_page", &Visit::page);
 constexpr auto first_visits = model::table<int, Visit>("first_visits", by_page);
-constexpr auto online = model::table<LeaseId, UserId>("online");
+constexpr auto online = model::table<model::LeaseId, UserId>("online");
 constexpr Command<model::JobId(UserId)> close_account{"close_account"};
 constexpr Command<std::vector<bool>(std::vector<Visit>)> record{"record"};
-constexpr Command<LeaseId(UserId)> log_in{"log_in"};
-constexpr Command<void(LeaseId)> log_out{"log_out"};
+constexpr Command<model::LeaseId(UserId)> log_in{"log_in"};
+constexpr Command<void(model::LeaseId)> log_out{"log_out"};
 constexpr Command<void()> overheat{"overheat"};
 constexpr model::Topic<Alarm> alarms{"alarms"};
 
 constexpr model::Job<UserId> forget{"forget"};
 constexpr model::Job<int, Bytes> add_seconds{"add_seconds"};
 
-model::Progress run_add_seconds(WriteTxn& txn, std::size_t rows_max, int seconds, Bytes& next) {
+model::Progress run_add_seconds(WriteTxn& txn, std::size_t rows_max, const int& seconds, Bytes& next) {
   const auto page = visits(txn).all().page(rows_max, next);
   for (const auto& [key, visit] : page.rows) visits(txn).put(key, {visit.page, visit.seconds + seconds});
   next = page.next;
@@ -62,7 +62,8 @@ std::vector<bool> run_record(WriteTxn& txn, const std::vector<Visit>& batch) {
 
 TEST_CASE("the jobs and the savepoint of the guides") {
   Commands commands;
-  commands.add(visits, first_visits).add(add_seconds, run_add_seconds).add(record, run_record);
+  commands.add(visits, first_visits).add(record, run_record);
+  commands.add(add_seconds, run_add_seconds);
   commands.add_removing(forget, model::removal([](WriteTxn& txn, UserId user) { return visits(txn).prefix(user); }));
   commands.add(close_account, [](WriteTxn& txn, UserId user) { return model::start_job(txn, forget(user)); });
   testing::Scratch db(commands);
@@ -81,22 +82,23 @@ TEST_CASE("the lease and the watches of the guides") {
   Commands commands;
   commands.add(online, model::leases);
   commands.add(log_in, [](WriteTxn& txn, UserId user) {
-    const LeaseId lease = model::grant_lease(txn, 10s, log_out);
+    const model::LeaseId lease = model::grant_lease(txn, 10s, log_out);
     online(txn).put(lease, user);
     return lease;
   });
-  commands.add_removing(log_out, [](WriteTxn& txn, LeaseId lease) { online(txn).remove(lease); });
+  commands.add_removing(log_out, [](WriteTxn& txn, model::LeaseId lease) { online(txn).remove(lease); });
   commands.add(alarms).add(overheat, [](WriteTxn& txn) { txn.notify(alarms, {"boiler", 97}); });
   const testing::TempDir directory;
   DB db = DB::open({.data_dir = directory / "data"}, commands).value();
   constexpr UserId alice = 7;
-  std::atomic<bool> may_work = true;
+  std::atomic<bool> may_work = false;
 
-  const LeaseId lease = db.call(log_in, alice).value();
-  KeptLease kept = db.keep_alive(lease, [&](LeaseState state) { may_work = state == LeaseState::held; }).value();
+  const model::LeaseId lease = db.call(log_in, alice).value();
+  model::KeptLease kept =
+      db.keep_alive(lease, [&](model::LeaseState state) { may_work = state == model::LeaseState::held; }).value();
 
-  std::promise<LeaseId> forgotten;
-  const auto forget_user = [&](LeaseId id) { forgotten.set_value(id); };
+  std::promise<model::LeaseId> forgotten;
+  const auto forget_user = [&](model::LeaseId id) { forgotten.set_value(id); };
   const auto forget_all = [] { FAIL_CHECK("changes were missed"); };
   const auto invalidate = [&](const News& news) {
     if (news.view != nullptr) forget_all();  // changes were missed

@@ -131,6 +131,9 @@ constexpr auto rare_stories = std::to_array<RareStory>({
      "logins.begin:1 logins.write:8283 logins.edit:3590 release.upgrade_all:7310 logins.write:9523 "
      "release.roll_back:8519",
      "snapshots after a changed replay"},
+    // A rollback switches a feature off again.
+    {1, "memos.begin:0 memos.edit:0 release.upgrade_all:1 memos.edit_row:1 release.roll_back:1 memos.edit_row:2",
+     "calls that a feature has left"},
     // The only survivor has taken a snapshot in place of events that the consumer has not read.
     {800157, "history.episode:7816", "recoveries that lose unread events"},
 });

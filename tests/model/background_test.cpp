@@ -20,22 +20,23 @@ constexpr model::Job<int> purge{"purge"};
 constexpr Command<void(int, bool)> block{"block"};
 constexpr Command<bool(model::JobId)> cancel{"cancel"};
 
-constexpr auto ended = model::table<LeaseId, bool>("ended");
-constexpr Command<LeaseId(std::chrono::milliseconds)> grant{"grant"};
-constexpr Command<void(LeaseId)> expire{"expire"};
-constexpr Command<bool(LeaseId)> revoke{"revoke"};
+constexpr auto ended = model::table<model::LeaseId, bool>("ended");
+constexpr Command<model::LeaseId(std::chrono::milliseconds)> grant{"grant"};
+constexpr Command<void(model::LeaseId)> expire{"expire"};
+constexpr Command<bool(model::LeaseId)> revoke{"revoke"};
 
 Commands program() {
   Commands all;
   all.add(visits, blocked, ended, model::leases);
-  all.add(visit, [](WriteTxn& txn, std::size_t rows_max, int group, int& next, int end) -> model::Progress {
-    std::size_t rows = 0;
-    for (; rows < std::min<std::size_t>(rows_max, 20) && next < end; ++rows, ++next) {
-      if (blocked(txn).contains(next)) throw std::runtime_error("this row is blocked");
-      visits(txn).put({group, next}, visits(txn).get({group, next}).value_or(0) + 1);
-    }
-    return {rows, next == end};
-  });
+  all.add(visit,
+          [](WriteTxn& txn, std::size_t rows_max, const int& group, int& next, const int& end) -> model::Progress {
+            std::size_t rows = 0;
+            for (; rows < std::min<std::size_t>(rows_max, 20) && next < end; ++rows, ++next) {
+              if (blocked(txn).contains(next)) throw std::runtime_error("this row is blocked");
+              visits(txn).put({group, next}, visits(txn).get({group, next}).value_or(0) + 1);
+            }
+            return {rows, next == end};
+          });
   all.add_removing(purge, model::removal([](WriteTxn& txn, int group) { return visits(txn).prefix(group); }));
   all.add(block, [](WriteTxn& txn, int row, bool is_blocked) {
     is_blocked ? blocked(txn).put(row, true) : void(blocked(txn).remove(row));
@@ -43,7 +44,7 @@ Commands program() {
   all.add(cancel, model::cancel_job).add(revoke, model::cancel_lease);
   all.add(grant,
           [](WriteTxn& txn, std::chrono::milliseconds lifetime) { return model::grant_lease(txn, lifetime, expire); });
-  return all.add(expire, [](WriteTxn& txn, LeaseId lease) {
+  return all.add(expire, [](WriteTxn& txn, model::LeaseId lease) {
     if (model::has_lease(txn, lease) || !ended(txn).insert(lease, true))
       throw std::logic_error("it has not ended once");
   });
@@ -107,8 +108,25 @@ TEST_CASE("a job that has failed is kept until it is retried, dropped or cancell
   CHECK(db.txn().timers().empty());
 }
 
-TEST_CASE("a job and a lease need their registration") {
-  Workbench db(model::leases);
+TEST_CASE("a timer that waits for its command does not slow jobs") {
+  const auto rows_after_a_second = [](bool has_waiting_timer) {
+    Life db(program().add("wait", [](WriteTxn& txn, const Args&) { return txn.schedule(txn.time(), "unknown", {}); }));
+    if (has_waiting_timer) REQUIRE_OK(db.command(0, "wait", {}));
+    for (int group = 0; group < 2; ++group) REQUIRE_OK(db.call(0, visit, group, 0, 1 << 30));
+    db.run_for(1s);
+    return visits(db.txn()).size();
+  };
+  CHECK(2 * rows_after_a_second(true) > rows_after_a_second(false));
+}
+
+TEST_CASE("jobs, leases, timers with keys and typed topics need their registration") {
+  Workbench db(model::leases, model::Topic<int>("numbers"));
+  CHECK_SAYS(db.run([](WriteTxn& txn) { txn.reschedule_after("key", 1s, expire(1)); }),
+             "the command 'expire' is not registered");
+  CHECK_SAYS(db.run([](WriteTxn& txn) { txn.notify(model::Topic<int>("other"), 1); }),
+             "the topic other is not registered");
+  CHECK_SAYS(db.run([](WriteTxn& txn) { txn.notify(model::Topic<bool>("numbers"), true); }), "another type of message");
+  CHECK_SAYS(db.run([](WriteTxn& txn) { txn.notify("numbers", "1"); }), "the topic numbers is typed");
   CHECK_SAYS(db.run([](WriteTxn& txn) { model::start_job(txn, purge(1)); }), "the job 'purge' is not registered");
   CHECK_SAYS(db.run([](WriteTxn& txn) { model::grant_lease(txn, 1s, expire); }),
              "the command 'expire' is not registered");
@@ -145,9 +163,9 @@ TEST_CASE("the pace follows the load") {
 
 TEST_CASE("a lease ends once, after its lifetime, and an outage does not count") {
   Life db(program(), 3);
-  const LeaseId first = db.call(0, grant, 10s).value();
-  const LeaseId second = db.call(1, grant, 10s).value();
-  const LeaseId third = db.call(2, grant, 10s).value();
+  const model::LeaseId first = db.call(0, grant, 10s).value();
+  const model::LeaseId second = db.call(1, grant, 10s).value();
+  const model::LeaseId third = db.call(2, grant, 10s).value();
   CHECK((first < second && second < third));
   CHECK(db.call(0, revoke, third).value());
   db.run_for(6s);
@@ -176,7 +194,7 @@ TEST_CASE("a lease ends once, after its lifetime, and an outage does not count")
 
 TEST_CASE("a pause of a sole member does not count against a lease") {
   Life db(program());
-  const LeaseId lease = db.call(0, grant, 3s).value();
+  const model::LeaseId lease = db.call(0, grant, 3s).value();
   db.pause(0, 1min);
   db.run_for(62s);
   CHECK(model::has_lease(db.txn(), lease));
@@ -187,11 +205,11 @@ TEST_CASE("a holder that believes in its lease always has it") {
   std::size_t beliefs = 0;
   for (std::uint64_t seed = 1; seed <= 6; ++seed) {
     testing::Cluster db(program(), {.seed = seed});
-    std::map<LeaseId, std::chrono::nanoseconds> held_until;
+    std::map<model::LeaseId, std::chrono::nanoseconds> held_until;
     const std::function<void()> step = [&] {
       const std::size_t member = db.random() % db.size();
       if (db.random() % 20 == 0) {
-        db.command(member, grant(1s), [&](const Result<LeaseId>& lease) {
+        db.command(member, grant(1s), [&](const Result<model::LeaseId>& lease) {
           if (lease) held_until[*lease];
         });
       }

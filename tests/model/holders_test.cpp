@@ -18,11 +18,11 @@ struct LaterAlarm {
 };
 constexpr model::Topic<Alarm> alarms{"alarms"};
 constexpr model::Topic<LaterAlarm> later_alarms{"alarms"};
-constexpr auto ended = model::table<LeaseId, bool>("ended");
+constexpr auto ended = model::table<model::LeaseId, bool>("ended");
 constexpr auto rooms = model::table<int, std::string>("rooms");
-constexpr Command<LeaseId(std::chrono::milliseconds)> grant{"grant"};
-constexpr Command<void(LeaseId)> expire{"expire"};
-constexpr Command<bool(LeaseId)> revoke{"revoke"};
+constexpr Command<model::LeaseId(std::chrono::milliseconds)> grant{"grant"};
+constexpr Command<void(model::LeaseId)> expire{"expire"};
+constexpr Command<bool(model::LeaseId)> revoke{"revoke"};
 constexpr Command<void(int)> ring{"ring"};
 constexpr model::Job<bool> stall{"stall"};
 
@@ -31,8 +31,8 @@ Commands holding() {
   all.add(ended, rooms, later_alarms, model::leases, model::tokens).add(revoke, model::end_lease);
   all.add(grant,
           [](WriteTxn& txn, std::chrono::milliseconds lifetime) { return model::grant_lease(txn, lifetime, expire); });
-  all.add(expire, [](WriteTxn& txn, LeaseId lease) { ended(txn).put(lease, true); });
-  all.add(stall, [](WriteTxn&, std::size_t, bool fails) -> model::Progress {
+  all.add(expire, [](WriteTxn& txn, model::LeaseId lease) { ended(txn).put(lease, true); });
+  all.add(stall, [](WriteTxn&, std::size_t, const bool& fails) -> model::Progress {
     if (fails) throw std::runtime_error("it cannot go on");
     return {};
   });
@@ -49,27 +49,28 @@ Client client_of(test::Cluster& cluster, std::string token = {}) {
 TEST_CASE("a holder learns when its lease may be lost, when it is held again, and when it has ended") {
   test::Cluster cluster(1, patient, holding());
   Client client = client_of(cluster);
-  std::atomic<LeaseState> told = LeaseState::held;
-  const LeaseId lease = client.call(grant, 3s).value();
-  const KeptLease kept = client.keep_alive(lease, [&](LeaseState state) { told = state; }).value();
+  std::atomic<model::LeaseState> told = model::LeaseState::ended;
+  const model::LeaseId lease = client.call(grant, 3s).value();
+  const model::KeptLease kept = client.keep_alive(lease, [&](model::LeaseState state) { told = state; }).value();
+  CHECK(told != model::LeaseState::ended);
   cluster.stop(0);
-  test::eventually([&] { return told == LeaseState::uncertain; });
+  test::eventually([&] { return told == model::LeaseState::uncertain; });
   CHECK(!kept.is_held());
   cluster.start(0, holding());
-  test::eventually([&] { return told == LeaseState::held; });
+  test::eventually([&] { return told == model::LeaseState::held; });
 
   CHECK(client.call(revoke, lease).value());
-  test::eventually([&] { return told == LeaseState::ended; });
-  CHECK(kept.state() == LeaseState::ended);
+  test::eventually([&] { return told == model::LeaseState::ended; });
+  CHECK(kept.state() == model::LeaseState::ended);
   CHECK(fails_with(client.keep_alive(lease), Errc::not_found, "has ended"));
 
-  KeptLease local = cluster[0].keep_alive(client.call(grant, 1h).value()).value();
+  model::KeptLease local = cluster[0].keep_alive(client.call(grant, 1h).value()).value();
   CHECK(local.is_held());
   REQUIRE_OK(local.release());
   CHECK(!local.is_held());
   test::eventually([&] { return client.get(ended, local.id()).value().has_value(); });
-  const KeptLease outliving = client_of(cluster).keep_alive(client.call(grant, 1h).value()).value();
-  CHECK(outliving.state() == LeaseState::uncertain);
+  const model::KeptLease outliving = client_of(cluster).keep_alive(client.call(grant, 1h).value()).value();
+  CHECK(outliving.state() == model::LeaseState::uncertain);
 }
 
 TEST_CASE("renewals share entries, and a token keeps only its own leases") {
@@ -77,7 +78,7 @@ TEST_CASE("renewals share entries, and a token keeps only its own leases") {
   Client alice = client_of(cluster, model::create_token(cluster[0], "alice", {.commands = {"grant"}}).value());
   Client bob = client_of(cluster, model::create_token(cluster[0], "bob", {.commands = {"grant"}}).value());
   Client admin = client_of(cluster, model::create_token(cluster[0], "admin", {.commands = {"*"}}).value());
-  const LeaseId lease = alice.call(grant, 1h).value();
+  const model::LeaseId lease = alice.call(grant, 1h).value();
   CHECK(fails_with(bob.keep_alive(lease), Errc::not_found, "belongs to another caller"));
   CHECK(!bob.call(end_lease_call, lease).value());
   CHECK(admin.keep_alive(lease));
@@ -148,6 +149,9 @@ TEST_CASE("a Client of an earlier release hears each message once, while members
   CHECK(client.index() > Index{6});
   const auto misread = model::subscribe(client, model::Topic<int>("alarms"), [](const auto&) {}).value();
   test::eventually([&] { return problem_of(misread.connected()).contains("the topic 'alarms' has changed"); });
+  const auto misspelled = model::subscribe(client, model::Topic<Alarm>("alarm"), [](const auto&) {}).value();
+  test::eventually([&] { return problem_of(misspelled.connected()).contains("the topic 'alarm' is not registered"); });
+  CHECK_SAYS(model::subscribe(cluster[0], model::Topic<int>("alarms"), [](const auto&) {}), "has changed");
 }
 
 TEST_CASE("a Client gets the keys of several ranges once, and learns if no member has its changes") {

@@ -10,9 +10,9 @@ after(() => cluster.remove());
 
 test('a holder learns what becomes of its lease', async (context) => {
   const client = connect(context, cluster.members);
-  let told = 'held';
+  let told;
   const lease = await client.keepAlive(await client.call('grant', [3]), (state) => { told = state; });
-  assert.ok(lease.isHeld);
+  assert.deepEqual([lease.isHeld, told], [true, 'held']);
   await cluster.end();
   await patiently(() => assert.equal(told, 'uncertain'));
   assert.ok(!lease.isHeld);

@@ -10,6 +10,7 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include <tuple>
 #include <type_traits>
 #include <utility>
 
@@ -44,6 +45,17 @@ std::optional<JobState> find_job(Reader txn, JobId job);
 }  // namespace flotilla::model
 
 namespace flotilla::detail {
+
+template <class Txn, class Rows, class... Taken>
+constexpr bool takes_references(std::tuple<Txn, Rows, Taken...>* /*parameters*/) {
+  return (std::is_lvalue_reference_v<Taken> && ...);
+}
+/// Whether a step could change a copy of its cursor, so that each step would do the same rows again. Templates are not examined.
+template <class F>
+constexpr bool may_copy_cursor() {
+  if constexpr (HasKnownParameters<F>) return !takes_references(decltype(parameters_of(std::declval<F>()))());
+  return false;
+}
 
 struct JobTurn {
   model::JobId job = 0;  ///< 0: the running command is no step, but a call that starts the job
@@ -80,6 +92,9 @@ class Job : public Command<JobId(P...)> {
                   "the function of a Job takes a WriteTxn&, a std::size_t for the most rows to visit, and the declared "
                   "parameters, returns a model::Progress, and is not mutable");
     if constexpr (fits) {
+      static_assert(!detail::may_copy_cursor<F>(),
+                    "a step takes the parameters of its Job by reference: as `T&` if the next step is to get their new "
+                    "values, and otherwise as `const T&`");
       return Base::function([job = *this, step = std::move(step)](WriteTxn& txn, P&... cursor) -> JobId {
         const detail::JobTurn turn = detail::take_job_turn(txn);
         if (turn.job == 0) return start_job(txn, job(cursor...));

@@ -1,8 +1,8 @@
 // A lease lasts while its holder renews it, and then runs a call. docs/background.md#leases
 //
 //   commands.add(model::leases);
-//   return model::grant_lease(txn, 10s, log_out(user));                // in a command
-//   KeptLease kept = client.keep_alive(lease, on_change).value();  // in its caller
+//   return model::grant_lease(txn, 10s, log_out(user));       // in a command
+//   auto kept = client.keep_alive(lease, on_change).value();  // in its caller
 #pragma once
 
 #include <chrono>
@@ -20,9 +20,9 @@ struct LeasesDeclaration {
   void add_to(Commands& commands) const;
 };
 /// Returns the id of the next lease that this command grants.
-LeaseId next_lease(WriteTxn& txn);
-LeaseId grant_lease(WriteTxn& txn, std::chrono::milliseconds lifetime, std::string_view command,
-                    std::span<const std::string_view> args);
+model::LeaseId next_lease(WriteTxn& txn);
+model::LeaseId grant_lease(WriteTxn& txn, std::chrono::milliseconds lifetime, std::string_view command,
+                           std::span<const std::string_view> args);
 
 }  // namespace flotilla::detail
 

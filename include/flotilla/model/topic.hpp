@@ -1,4 +1,4 @@
-// Topics whose messages are C++ values. docs/background.md#watch-for-changes
+// Topics whose messages are C++ values. docs/reading.md#messages
 //
 //   constexpr model::Topic<Alarm> alarms{"alarms"};
 //   commands.add(alarms);
@@ -22,7 +22,7 @@ namespace flotilla::detail {
 
 /// `types` are those of a function that returns a message.
 void add_topic(Commands& commands, std::string_view name, CommandTypes types);
-void send_to_topic(WriteTxn& txn, std::string_view name, std::string_view message);
+void send_to_topic(WriteTxn& txn, std::string_view name, const TypeSignature& signature, std::string_view message);
 
 }  // namespace flotilla::detail
 
@@ -40,7 +40,9 @@ class Topic {
   // For the library:
   constexpr Topic flotilla_declaration() const { return *this; }
   void add_to(Commands& commands) const { detail::add_topic(commands, name_, Command<Message()>::types()); }
-  void send(WriteTxn& txn, const Message& message) const { detail::send_to_topic(txn, name_, encode_value(message)); }
+  void send(WriteTxn& txn, const Message& message) const {
+    detail::send_to_topic(txn, name_, *signature(), encode_value(message));
+  }
   static SharedSignature signature() { return Command<Message()>("").shared_signature(); }
 
  private:

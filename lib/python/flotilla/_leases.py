@@ -3,7 +3,9 @@
 A lease counts as held only until most of its lifetime has passed since the *sending* of a renewal that has succeeded.
 """
 import contextlib
+import inspect
 import time
+import traceback
 from collections.abc import Awaitable, Callable
 from typing import Literal
 
@@ -18,6 +20,8 @@ _RETRY_SECONDS = 0.1
 
 class Holding:
     def __init__(self, calls: Calls, lease: int, on_change: Callable[[LeaseState], object] | None) -> None:
+        if inspect.iscoroutinefunction(on_change):
+            raise TypeError("`on_change` must be a plain function, because the renewals wait for it")
         self.id = lease
         self._calls, self._on_change = calls, on_change
         self._lifetime = 0.0
@@ -53,9 +57,16 @@ class Holding:
             raise Error(f"the lease {self.id} has ended, or belongs to another caller", "not_found")
         if not self.is_held:
             raise Error(f"the renewal of the lease {self.id} took about as long as its lifetime. Try again", "timeout")
+        self._tell("held")
 
-    async def _keep(self, sleep: Callable[[float], Awaitable[object]], report: Callable[[Exception], object]) -> None:
-        """`report` gets the exceptions of the handler, which must not end the renewals."""
+    def _tell(self, state: LeaseState) -> None:
+        try:
+            if self._on_change:
+                self._on_change(state)
+        except Exception:  # the renewals must go on
+            traceback.print_exc()
+
+    async def _keep(self, sleep: Callable[[float], Awaitable[object]]) -> None:
         told: LeaseState = "held"
         while told != "ended":
             # The sleeps are short, because they stand still while the machine sleeps.
@@ -67,12 +78,7 @@ class Holding:
             if not self._is_kept or self._calls.cluster.is_closed:
                 return
             if (state := self.state) != told:
-                told = state
-                try:
-                    if self._on_change:
-                        self._on_change(state)
-                except Exception as thrown:
-                    report(thrown)
+                self._tell(told := state)
 
     def stop(self) -> None:
         """Renews the lease no more, so that it runs out."""

@@ -9,7 +9,6 @@ import asyncio
 import contextlib
 import functools
 import ssl
-import traceback
 import weakref
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
@@ -133,7 +132,7 @@ class KeptLease(Holding):
 
     async def _start(self) -> asyncio.Task[None]:
         await self._begin()
-        return asyncio.create_task(self._keep(asyncio.sleep, traceback.print_exception))
+        return asyncio.create_task(self._keep(asyncio.sleep))
 
     async def release(self) -> None:
         """Ends the lease now, so that its call runs soon."""
@@ -173,7 +172,7 @@ class Client:
 
     @property
     def index(self) -> int:
-        """A log entry that includes all answered commands of this client. As `consistency`, it shows them on any member."""
+        """A log entry that includes this client's answered commands. As `consistency`, it shows them anywhere."""
         return self._calls.cluster.index
 
     async def keep_alive(self, lease: int, on_change: Callable[[LeaseState], object] | None = None) -> KeptLease:

@@ -9,7 +9,6 @@ import functools
 import inspect
 import ssl
 import threading
-import traceback
 import weakref
 from collections.abc import Callable, Coroutine, Iterable
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
@@ -116,8 +115,8 @@ class KeptLease(Holding):
     def __init__(self, calls: Calls, lease: int, on_change: Callable[[LeaseState], object] | None) -> None:
         super().__init__(calls, lease, on_change)
         run(self._begin())
-        threading.Thread(target=lambda: run(self._keep(calls.cluster.network.sleep, traceback.print_exception)),
-                         name="flotilla-lease", daemon=True).start()
+        renewing = self._keep(calls.cluster.network.sleep)
+        threading.Thread(target=run, args=[renewing], name="flotilla-lease", daemon=True).start()
 
     def release(self) -> None:
         """Ends the lease now, so that its call runs soon."""
@@ -157,11 +156,11 @@ class Client:
 
     @property
     def index(self) -> int:
-        """A log entry that includes all answered commands of this client. As `consistency`, it shows them on any member."""
+        """A log entry that includes this client's answered commands. As `consistency`, it shows them anywhere."""
         return self._calls.cluster.index
 
     def keep_alive(self, lease: int, on_change: Callable[[LeaseState], object] | None = None) -> KeptLease:
-        """Renews a lease now, and then on a thread, which also calls `on_change`. Raises Error if the lease has ended."""
+        """Renews a lease now, and then on a thread, which calls `on_change`. Raises Error if the lease has ended."""
         return KeptLease(self._calls, lease, on_change)
 
     def transact(self, function: Callable[..., T], *args: object, request_id: str | None = None,

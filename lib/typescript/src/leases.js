@@ -66,6 +66,7 @@ export class KeptLease {
       onEnd();
       throw failure;
     }
+    this.#tell('held');
     void this.#keep().finally(onEnd);
   }
 
@@ -85,7 +86,7 @@ export class KeptLease {
 
   async #keep() {
     const { signal } = this.#stopping;
-    for (let told = this.state; told !== 'ended';) {
+    for (let told = /** @type {LeaseState} */ ('held'); told !== 'ended';) {
       // The waits are short, because they stand still while the machine sleeps.
       await wait(Math.min(Math.max(this.#lifetimeMs / 3 - this.#ageMs(), retryMs), 1000), signal);
       if (!signal.aborted && this.state === told && this.#ageMs() >= this.#lifetimeMs / 3) {
@@ -94,8 +95,12 @@ export class KeptLease {
       }
       if (signal.aborted) return;
       if (this.state === told) continue;
-      const state = told = this.state;
-      queueMicrotask(() => this.#onChange?.(state));  // its exception must not end the renewals
+      this.#tell(told = this.state);
     }
+  }
+
+  /** @param {LeaseState} state */
+  #tell(state) {
+    queueMicrotask(() => this.#onChange?.(state));  // its exception must not end the renewals
   }
 }

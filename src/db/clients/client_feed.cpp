@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "client/protocol.hpp"
-#include "commands/command_label.hpp"
 #include "db/db_impl.hpp"
 #include "db/tokens/client_permissions.hpp"
 #include "db/tokens/end_users.hpp"
@@ -22,15 +21,15 @@ constexpr std::size_t frame_bytes = 256u << 10;  ///< about the size of one fram
 constexpr std::chrono::seconds advance_interval{2};
 
 /// Returns the keys that a subscription selects, sorted, and each only once.
-std::vector<KeyRange> ranges_of(const Subscribe& wanted, const ReadTxn& txn) {
-  std::vector<KeyRange> all = wanted.ranges;
-  if (!wanted.table.empty()) all.push_back(KeyRange::with_prefix(wanted.table, wanted.prefix));
+std::vector<model::KeyRange> ranges_of(const Subscribe& wanted, const ReadTxn& txn) {
+  std::vector<model::KeyRange> all = wanted.ranges;
+  if (!wanted.table.empty()) all.push_back(model::KeyRange::with_prefix(wanted.table, wanted.prefix));
   if (member::selects_everything(wanted)) {
     for (std::string& table : txn.tables()) all.push_back({std::move(table)});
   }
-  std::ranges::sort(all, {}, [](const KeyRange& range) { return std::tie(range.table, range.low); });
-  std::vector<KeyRange> merged;
-  for (KeyRange& range : all) {
+  std::ranges::sort(all, {}, [](const model::KeyRange& range) { return std::tie(range.table, range.low); });
+  std::vector<model::KeyRange> merged;
+  for (model::KeyRange& range : all) {
     if (merged.empty() || merged.back().table != range.table || !merged.back().contains(range.low)) {
       merged.push_back(std::move(range));
     } else if (auto& end = merged.back().high; end && (!range.high || *range.high > *end)) {
@@ -97,7 +96,7 @@ class ClientFeed::Content {
  public:
   Content(ReadTxn txn, const Subscribe& wanted, const ClusterId& cluster_id, Conversion conversion)
       : txn_(std::move(txn)),
-        ranges_(client::wants_contents(wanted) ? ranges_of(wanted, txn_) : std::vector<KeyRange>()),
+        ranges_(client::wants_contents(wanted) ? ranges_of(wanted, txn_) : std::vector<model::KeyRange>()),
         keys_only_(wanted.keys_only),
         position_{cluster_id, txn_.index(), txn_.digest()},
         frame_(std::move(conversion)) {}
@@ -127,14 +126,14 @@ class ClientFeed::Content {
  private:
   bool open_table() {
     if (next_range_ == ranges_.size()) return false;
-    const KeyRange& keys = ranges_[next_range_++];
+    const model::KeyRange& keys = ranges_[next_range_++];
     range_ = std::make_unique<Range>(txn_.table(keys.table).range(keys.low, keys.high));
     at_ = range_->begin();
     return true;
   }
 
   ReadTxn txn_;
-  std::vector<KeyRange> ranges_;
+  std::vector<model::KeyRange> ranges_;
   bool keys_only_;
   FeedPosition position_;
   std::size_t next_range_ = 0;
@@ -184,7 +183,7 @@ Result<ClientFeed::Conversion> ClientFeed::conversion_for(const Interface& inter
   using Converted = Result<std::optional<Bytes>>;
   const auto some = [](Bytes&& value) { return std::optional(std::move(value)); };
   if (wanted.table.empty()) {
-    return interface.calls_of(FunctionKind::query, query_of_topic(wanted.topic), wanted.signature.get())
+    return interface.messages_of(wanted.topic, wanted.signature.get())
         .map([&](const Interface::Calls& calls) -> Conversion {
           if (!calls) return {};
           return [calls, some, topic = wanted.topic](const Event& event) -> Converted {
@@ -210,7 +209,9 @@ ClientFeed::ClientFeed(detail::DbImpl& db, std::shared_ptr<client::FrameStream> 
       wanted_(std::move(wanted)),
       caller_(std::move(caller)),
       must_continue_(must_continue),
-      conversion_(std::move(conversion)) {}
+      conversion_(std::move(conversion)) {
+  wanted_.signature = nullptr;  // the conversion serves it
+}
 
 ClientFeed::~ClientFeed() = default;
 

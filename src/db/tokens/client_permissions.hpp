@@ -55,7 +55,7 @@ inline Result<void> check_subscription(const model::Caller& caller, const ReadTx
     return name.empty() ? Result<void>() : caller.check(txn, {Kind::read, name});
   };
   Result<void> allowed = check(wanted.table).and_then([&] { return check(wanted.topic); });
-  for (const KeyRange& range : wanted.ranges) allowed = allowed.and_then([&] { return check(range.table); });
+  for (const model::KeyRange& range : wanted.ranges) allowed = allowed.and_then([&] { return check(range.table); });
   for (const std::string& topic : wanted.topics)
     allowed = allowed.and_then([&] { return caller.check(txn, {Kind::read, topic}); });
   return allowed;

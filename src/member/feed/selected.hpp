@@ -22,7 +22,7 @@ inline bool concerns(const Subscribe& wanted, const Event& event) {
     return (!wanted.topic.empty() && event.table == wanted.topic) || std::ranges::contains(wanted.topics, event.table);
   const bool is_clear = event.operation == Write::Operation::clear;
   if (event.table == wanted.table && (is_clear || event.key.starts_with(wanted.prefix))) return true;
-  return std::ranges::any_of(wanted.ranges, [&](const KeyRange& range) {
+  return std::ranges::any_of(wanted.ranges, [&](const model::KeyRange& range) {
     return range.table == event.table && (is_clear || range.contains(event.key));
   });
 }

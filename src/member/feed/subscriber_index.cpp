@@ -31,7 +31,7 @@ void SubscriberIndex::add(Subscriber& subscriber) {
   if (!wanted.ranges.empty() || !wanted.topics.empty()) {
     std::set<std::string> names(wanted.topics.begin(), wanted.topics.end());
     names.insert({wanted.table, wanted.topic});
-    for (const KeyRange& range : wanted.ranges) names.insert(range.table);
+    for (const model::KeyRange& range : wanted.ranges) names.insert(range.table);
     for (const std::string& name : names) with_lists_[name].push_back(&subscriber);
     return;
   }

@@ -133,6 +133,14 @@ void Timers::append(state::DueTimers due) {
   if (core.last_index() != before) return;
   if (learned || !rest_.empty()) return advance();
   if (!refused && lacking_.empty()) return;  // the commands of all timers that are due are in the log
+  // The steps of a job follow each other closely, so they must not pause with the timers that wait.
+  if (!appended_.empty()) return;
+  const std::uint64_t now = parts_.timekeeper.log_time();
+  if (const std::uint64_t next = std::max(due.next, now);
+      next - now < static_cast<std::uint64_t>(pause / std::chrono::microseconds(1))) {
+    next_round_ = parts_.loop.now() + std::chrono::microseconds(next - now);
+    return wake_at(next, now);
+  }
   next_round_ = parts_.loop.now() + pause;
   lacking_.clear();
 }

@@ -30,7 +30,7 @@ void arrange_turn(WriteTable& jobs, model::JobId job, state::JobRow row, std::sp
 
 model::JobId model::start_job(WriteTxn& txn, const JobCall& call) {
   WriteTable jobs = txn.table(state::jobs_table);
-  state::require_command(state::command_of(jobs), call.name, fmt::format("the job '{}'", call.name));
+  state::command_of(jobs).require_command(call.name, "the job");
   const JobId job = state::own_row<JobId>(jobs, state::last_job_key).value_or(0) + 1;
   jobs.put(state::last_job_key, encode_value(job));
   const auto now = static_cast<std::int64_t>(state::command_of(jobs).time());

@@ -14,6 +14,8 @@
 #include <limits>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "commands/command_label.hpp"
 #include "commands/lease_calls.hpp"
 #include "state/access/permissions.hpp"
@@ -35,7 +37,7 @@ struct LeaseClock {
   std::int64_t now = 0;  ///< in lease time
   std::int64_t log_time = 0;
   std::uint64_t term = 0;
-  LeaseId last_id = 0;
+  model::LeaseId last_id = 0;
 };
 
 struct LeaseRow {
@@ -58,17 +60,18 @@ class LeaseTable {
       clock_.now += std::clamp<std::int64_t>(gap, 0, counted_gap_max);
   }
 
-  static std::string key_of(LeaseId lease) { return id_key(lease_prefix, static_cast<std::uint64_t>(lease)); }
+  static std::string key_of(model::LeaseId lease) { return id_key(lease_prefix, static_cast<std::uint64_t>(lease)); }
 
   /// The log time keeps the ids rising after a restore, which forgets the newest ones.
-  LeaseId next_id() const { return std::max(clock_.last_id + 1, clock_.log_time); }
+  model::LeaseId next_id() const { return std::max(clock_.last_id + 1, clock_.log_time); }
   /// The clock may be left unsaved by a command that stores no deadline.
   void save_clock() { table_.put(lease_clock_key, encode_value(clock_)); }
 
-  LeaseId grant(std::chrono::microseconds lifetime, std::string_view name, std::span<const std::string_view> args) {
-    require_command(command_, lease_clock_command, "model::leases");
-    require_command(command_, name, fmt::format("the command '{}'", name));
-    const LeaseId lease = clock_.last_id = next_id();
+  model::LeaseId grant(std::chrono::microseconds lifetime, std::string_view name,
+                       std::span<const std::string_view> args) {
+    command_.require_command(lease_clock_command, {});
+    command_.require_command(name, "the command");
+    const model::LeaseId lease = clock_.last_id = next_id();
     constexpr std::uint64_t never = std::numeric_limits<std::int64_t>::max();
     written_or_throw(command_.schedule(never, name, args, tag_of(TimerOwner::lease, lease)));
     LeaseRow row{.lifetime = lifetime.count(), .holder = std::string(command_.caller())};
@@ -79,24 +82,24 @@ class LeaseTable {
     return lease;
   }
 
-  std::optional<LeaseRow> find(LeaseId lease) const { return own_row<LeaseRow>(table_, key_of(lease)); }
+  std::optional<LeaseRow> find(model::LeaseId lease) const { return own_row<LeaseRow>(table_, key_of(lease)); }
   /// For the holders' commands.
-  std::optional<LeaseRow> find_for_caller(LeaseId lease) const {
+  std::optional<LeaseRow> find_for_caller(model::LeaseId lease) const {
     auto row = find(lease);
     return row && (command_.findings().may_use_any_lease || row->holder == command_.caller()) ? row : std::nullopt;
   }
 
-  void renew(LeaseId lease, LeaseRow row) {
+  void renew(model::LeaseId lease, LeaseRow row) {
     row.deadline = clock_.now + row.lifetime + counted_gap_max;
     table_.put(key_of(lease), encode_value(row));
   }
 
   /// Leaves only its timer, so no renewal succeeds any more.
-  void remove(LeaseId lease, const LeaseRow& row) {
+  void remove(model::LeaseId lease, const LeaseRow& row) {
     table_.remove(deadline_key(row.queued, lease));
     table_.remove(key_of(lease));
   }
-  void expire(LeaseId lease, const LeaseRow& row) {
+  void expire(model::LeaseId lease, const LeaseRow& row) {
     remove(lease, row);
     written_or_throw(command_.move_tagged(tag_of(TimerOwner::lease, lease), command_.time()));
   }
@@ -105,12 +108,12 @@ class LeaseTable {
     save_clock();
     std::size_t left = deadlines_per_tick;
     for (const KeyValue pair : table_.prefix(deadline_prefix)) {
-      const std::size_t split = pair.first.size() - sizeof(LeaseId);
+      const std::size_t split = pair.first.size() - sizeof(model::LeaseId);
       const auto deadline =
           static_cast<std::int64_t>(id_of_key(pair.first.substr(0, split), deadline_prefix).value_or(0));
       if (deadline > clock_.now) return tick_after(std::clamp(deadline - clock_.now, tick_pause_min, tick_pause_max));
       if (left-- == 0) return tick_after(1);
-      const auto lease = static_cast<LeaseId>(id_of_key(pair.first.substr(split), {}).value_or(0));
+      const auto lease = static_cast<model::LeaseId>(id_of_key(pair.first.substr(split), {}).value_or(0));
       auto row = find(lease);
       table_.remove(pair.first);
       if (row) row->deadline > clock_.now ? enqueue(lease, *row) : expire(lease, *row);
@@ -118,10 +121,10 @@ class LeaseTable {
   }
 
  private:
-  static std::string deadline_key(std::int64_t deadline, LeaseId lease) {
+  static std::string deadline_key(std::int64_t deadline, model::LeaseId lease) {
     return id_key(id_key(deadline_prefix, static_cast<std::uint64_t>(deadline)), static_cast<std::uint64_t>(lease));
   }
-  void enqueue(LeaseId lease, LeaseRow& row) {
+  void enqueue(model::LeaseId lease, LeaseRow& row) {
     row.queued = row.deadline;
     table_.put(deadline_key(row.queued, lease), {});
     table_.put(key_of(lease), encode_value(row));
@@ -136,13 +139,13 @@ class LeaseTable {
   LeaseClock clock_;
 };
 
-Result<std::vector<std::int64_t>> run_renew_leases(WriteTxn& txn, const std::vector<LeaseId>& ids) {
+Result<std::vector<std::int64_t>> run_renew_leases(WriteTxn& txn, const std::vector<model::LeaseId>& ids) {
   if (ids.size() > renewals_per_call_max)
     return fail(Errc::invalid_argument, fmt::format("one call renews at most {} leases", renewals_per_call_max));
   LeaseTable leases(txn);
   std::vector<std::int64_t> lifetimes;
   lifetimes.reserve(ids.size());
-  for (const LeaseId lease : ids) {
+  for (const model::LeaseId lease : ids) {
     auto row = leases.find_for_caller(lease);
     lifetimes.push_back(row ? row->lifetime / 1000 : 0);
     if (row) leases.renew(lease, std::move(*row));
@@ -151,7 +154,7 @@ Result<std::vector<std::int64_t>> run_renew_leases(WriteTxn& txn, const std::vec
   return lifetimes;
 }
 
-bool run_end_lease(WriteTxn& txn, LeaseId lease) {
+bool run_end_lease(WriteTxn& txn, model::LeaseId lease) {
   return LeaseTable(txn).find_for_caller(lease) && model::end_lease(txn, lease);
 }
 
@@ -169,12 +172,12 @@ void detail::LeasesDeclaration::add_to(Commands& commands) const {
   });
 }
 
-LeaseId detail::next_lease(WriteTxn& txn) {
+model::LeaseId detail::next_lease(WriteTxn& txn) {
   return state::LeaseTable(txn).next_id();
 }
 
-LeaseId detail::grant_lease(WriteTxn& txn, std::chrono::milliseconds lifetime, std::string_view command,
-                            std::span<const std::string_view> args) {
+model::LeaseId detail::grant_lease(WriteTxn& txn, std::chrono::milliseconds lifetime, std::string_view command,
+                                   std::span<const std::string_view> args) {
   if (lifetime < std::chrono::seconds(1) || lifetime > std::chrono::days(366)) {
     throw model::Rejected::without_data(Errc::invalid_argument,
                                         fmt::format("a lease lasts from 1 s to a year, not {} ms", lifetime.count()));
@@ -182,13 +185,13 @@ LeaseId detail::grant_lease(WriteTxn& txn, std::chrono::milliseconds lifetime, s
   return state::LeaseTable(txn).grant(lifetime, command, args);
 }
 
-bool model::has_lease(Reader txn, LeaseId lease) {
+bool model::has_lease(Reader txn, model::LeaseId lease) {
   const Table table = txn.table(state::leases_table);
   return table.contains(state::LeaseTable::key_of(lease)) ||
          (lease != 0 && state::has_timer(table, state::tag_of(state::TimerOwner::lease, lease)));
 }
 
-bool model::renew_lease(WriteTxn& txn, LeaseId lease) {
+bool model::renew_lease(WriteTxn& txn, model::LeaseId lease) {
   state::LeaseTable table(txn);
   auto row = table.find(lease);
   if (!row) return false;
@@ -197,14 +200,14 @@ bool model::renew_lease(WriteTxn& txn, LeaseId lease) {
   return true;
 }
 
-bool model::end_lease(WriteTxn& txn, LeaseId lease) {
+bool model::end_lease(WriteTxn& txn, model::LeaseId lease) {
   state::LeaseTable table(txn);
   const auto row = table.find(lease);
   if (row) table.expire(lease, *row);
   return row.has_value();
 }
 
-bool model::cancel_lease(WriteTxn& txn, LeaseId lease) {
+bool model::cancel_lease(WriteTxn& txn, model::LeaseId lease) {
   state::LeaseTable table(txn);
   if (const auto row = table.find(lease)) table.remove(lease, *row);
   const std::string tag = state::tag_of(state::TimerOwner::lease, lease);

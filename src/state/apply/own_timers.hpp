@@ -7,8 +7,6 @@
 #include <string_view>
 #include <utility>
 
-#include <fmt/format.h>
-
 #include "flotilla/encoding.hpp"
 #include "flotilla/selection.hpp"
 #include "state/rows/timers.hpp"
@@ -45,13 +43,6 @@ inline bool has_timer(const Table& beside, std::string_view tag) {
     txn.fault(code, "find a timer");
   txn.throw_fault();
   return !id.empty();
-}
-
-/// The timer of a command that no program has would wait for ever.
-inline void require_command(const detail::WriteTxnState& state, std::string_view command, std::string_view what) {
-  if (state.program().commands->all().contains(command)) return;
-  throw model::Rejected::without_data(Errc::invalid_argument,
-                                      fmt::format("{} is not registered: pass it to Commands::add()", what));
 }
 
 }  // namespace flotilla::state

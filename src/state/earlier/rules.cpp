@@ -63,6 +63,7 @@ EntryRules rules_of(const raft::Entry& entry, const CommandPayload& call, const 
                    .pads_timers = false,
                    .awaits_widening = false,
                    .follows_load = false,
+                   .checks_topics = false,
                    .adaptive_number = 4'001};
   // Release 1.3 followed its new rules only once all voters had started with it, and it was the first to record a build.
   if (voters.builds().empty() || voters.builds().size() != voters.size()) rules = as_in_1_2(rules);

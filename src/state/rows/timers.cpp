@@ -121,7 +121,10 @@ Result<DueTimers> due_timers(const Rows& rows, std::uint64_t time, std::string_v
   const auto visit = [&](const StoredRow& row) {
     const std::string_view key = row.key, call = row.value();
     const std::string_view id = key.substr(timer_prefix.size());
-    if (due_time(id) > time) return false;
+    if (due_time(id) > time) {
+      due.next = due_time(id);
+      return false;
+    }
     if (due.commands.size() == due_max || bytes >= due_bytes_max || skipped == skipped_max) {
       due.rest = key;
       return false;

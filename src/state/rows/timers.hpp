@@ -59,7 +59,8 @@ struct DueTimers {
   std::vector<SharedBytes> commands;  ///< the payloads of entries that run them, in order
   /// There may be more, from this key on; empty if the search ended with the last one that is due.
   std::string rest;
-  bool has_early_ones = false;  ///< it has passed over some; see DeferredWork
+  std::uint64_t next = no_timer;  ///< when the first timer after them is due, if the search has come that far
+  bool has_early_ones = false;    ///< it has passed over some; see DeferredWork
 };
 /// Finds timers that are due at `time`, from the key `from` on; empty: from the first one. `skips` says which timers
 /// must not run now. One call looks at a limited number of timers.

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "commands/command_label.hpp"
+#include "flotilla/selection.hpp"
 #include "state/rows/failed_timers.hpp"
 #include "state/rows/timers.hpp"
 #include "state/txn/write_txn_state.hpp"
@@ -74,6 +75,12 @@ Result<Bytes> WriteTxnState::schedule(std::uint64_t due, std::string_view comman
                    std::to_string(XXH3_64bits(content.data(), content.size())));
   }
   return id;
+}
+
+void WriteTxnState::require_command(std::string_view command, std::string_view kind) const {
+  if (program_.commands->all().contains(command)) return;
+  const std::string what = command == lease_clock_command ? "model::leases" : fmt::format("{} '{}'", kind, command);
+  throw model::Rejected::without_data(Errc::invalid_argument, what + " is not registered: pass it to Commands::add()");
 }
 
 Result<bool> WriteTxnState::cancel_tagged(std::string_view tag) {

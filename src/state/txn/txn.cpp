@@ -5,6 +5,8 @@
 #include <stdexcept>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "base/assert.hpp"
 #include "encoding/text.hpp"
 #include "flotilla/model/feature.hpp"
@@ -473,7 +475,12 @@ WriteTable WriteTxn::duplicates_table(std::string_view name) {
 }
 
 void WriteTxn::notify(std::string_view topic, std::string_view message) {
-  running().notify(topic, message);
+  detail::WriteTxnState& state = running();
+  if (state.rules().checks_topics && state.types_of_topic(topic) != nullptr) {
+    throw model::Rejected::without_data(
+        Errc::invalid_argument, fmt::format("the topic {} is typed, so pass its model::Topic to notify()", topic));
+  }
+  state.notify(topic, message);
 }
 
 Bytes WriteTxn::schedule(LogTime time, std::string_view command, std::initializer_list<std::string_view> args) {
@@ -486,6 +493,7 @@ Bytes WriteTxn::schedule(LogTime time, std::string_view command, std::span<const
 
 void WriteTxn::reschedule(std::string_view key, LogTime time, std::string_view command,
                           std::span<const std::string_view> args) {
+  running().require_command(command, "the command");
   value_or_throw(running().schedule(due_of(time), command, args, state::tag_of_key(key)));
 }
 

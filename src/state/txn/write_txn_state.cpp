@@ -192,6 +192,17 @@ int WriteTxnState::write_checksums() const {
   return checksums_.write(rows(), *catalog_);
 }
 
+const CommandTypes* WriteTxnState::types_of_topic(std::string_view topic) const {
+  if (program_.commands == nullptr) return nullptr;
+  const auto& queries = Declarations::of(*program_.commands).queries;
+  const auto first = queries.lower_bound(topic_prefix);
+  if (first == queries.end() || !first->first.starts_with(topic_prefix)) return nullptr;
+  const auto query = queries.find(query_of_topic(topic));
+  if (query == queries.end()) return nullptr;
+  const std::optional<CommandTypes>& types = query->second->types;
+  return types ? &*types : nullptr;
+}
+
 void WriteTxnState::notify(std::string_view topic, std::string_view message) {
   count_write(topic.size() + message.size());
   written_.add(Operation::notify, state::WrittenHash::table(topic, TableKind::plain), {{}, message});

@@ -167,10 +167,14 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   Result<bool> remove(unsigned handle, TableKind kind, std::string_view key);
   Result<bool> remove(unsigned handle, TableKind kind, std::string_view key, std::string_view value);
   Result<void> clear(unsigned handle, TableKind kind);
+  /// Returns nullptr unless the program has registered a model::Topic of this name.
+  const CommandTypes* types_of_topic(std::string_view topic) const;
   void notify(std::string_view topic, std::string_view message);
   /// Returns the id of the timer. `due` is in log time. One with a `tag` replaces the timer that has it; see rows/timers.hpp.
   Result<Bytes> schedule(std::uint64_t due, std::string_view command, std::span<const std::string_view> args,
                          std::string_view tag = {});
+  /// Throws unless the program has this command, because its timer would wait for ever. `kind` is, for example, "the job".
+  void require_command(std::string_view command, std::string_view kind) const;
   /// These two return whether a timer has the tag.
   Result<bool> cancel_tagged(std::string_view tag);
   Result<bool> move_tagged(std::string_view tag, std::uint64_t due);

@@ -51,6 +51,7 @@ struct EntryRules {
   bool pads_timers = true;      ///< the arguments of a timer get the defaults of fields that were appended since
   bool awaits_widening = true;  ///< no row is stored while only some voters have a wider number in it
   bool follows_load = true;     ///< a step without a fixed rate has a Pacer
+  bool checks_topics = true;    ///< a typed topic takes no bytes
 
   /// A number of rows per second that stands for an adaptive pace. New entries have StepDetails::is_adaptive instead.
   std::optional<std::uint32_t> adaptive_number = {};

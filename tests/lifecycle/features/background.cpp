@@ -17,8 +17,8 @@ struct Undone {
 };
 
 constexpr model::Job<int, int> count_down{"count_down", "name", "left"};
-constexpr Command<LeaseId()> grant{"grant_lease"};
-constexpr Command<void(LeaseId)> expire{"expire_lease"};
+constexpr Command<model::LeaseId()> grant{"grant_lease"};
+constexpr Command<void(model::LeaseId)> expire{"expire_lease"};
 constexpr Command<void(int)> announce{"announce"};
 constexpr model::Topic<int> announcements{"announcements"};
 constexpr int job_steps = 12;
@@ -36,12 +36,14 @@ class Background final : public Feature {
 
   void add_to(Commands& commands, std::size_t /*version*/) const override {
     commands.add(model::leases, announcements);
-    commands.add(count_down, [](WriteTxn& txn, std::size_t /*rows_max*/, int name, int& left) -> model::Progress {
-      if (!txn.table("job steps").insert(fmt::format("{}/{}", name, left), "")) txn.table("done twice").put("step", "");
-      return {1, --left == 0};
-    });
+    commands.add(count_down,
+                 [](WriteTxn& txn, std::size_t /*rows_max*/, const int& name, int& left) -> model::Progress {
+                   if (!txn.table("job steps").insert(fmt::format("{}/{}", name, left), ""))
+                     txn.table("done twice").put("step", "");
+                   return {1, --left == 0};
+                 });
     commands.add(grant, [](WriteTxn& txn) { return model::grant_lease(txn, lifetime, expire); });
-    commands.add(expire, [](WriteTxn& txn, LeaseId lease) {
+    commands.add(expire, [](WriteTxn& txn, model::LeaseId lease) {
       if (!txn.table("expired leases").insert(std::to_string(lease), "")) txn.table("done twice").put("lease", "");
     });
     commands.add(announce, [](WriteTxn& txn, int number) {
@@ -98,7 +100,7 @@ class Background final : public Feature {
     const std::chrono::nanoseconds until = world.cluster().now() + client::trusted_part(lifetime);
     if (held_until_.empty() || world.draw(3) == 0) {
       world.say("a lease is granted");
-      const LeaseId lease = call(world, grant());
+      const model::LeaseId lease = call(world, grant());
       if (!held_until_.empty() && lease <= held_until_.rbegin()->first)
         throw Violation("a fencing number does not rise", std::to_string(lease));
       held_until_[lease] = until;
@@ -113,8 +115,14 @@ class Background final : public Feature {
     call(world, announce(announced_++));
   }
 
-  /// Continues for a moment on any member. That may lack the changes, for example after a snapshot, but must then say so.
   void watch(World& world) {
+    if (!position_) follow(world);
+    send(world);
+    follow(world);
+  }
+
+  /// Continues for a moment on any member. That may lack the changes, for example after a snapshot, but must then say so.
+  void follow(World& world) {
     const std::size_t member = world.any_running();
     world.say(fmt::format("the watch continues on member {}", member));
     const Index newest = world.read(member).index();
@@ -138,7 +146,7 @@ class Background final : public Feature {
   }
 
   std::vector<model::JobId> jobs_;
-  std::map<LeaseId, std::chrono::nanoseconds> held_until_;
+  std::map<model::LeaseId, std::chrono::nanoseconds> held_until_;
   int announced_ = 0;
   int heard_ = 0;
   std::optional<FeedPosition> position_;

@@ -118,8 +118,8 @@ class Memos final : public Feature {
     verbs = {{"edit_row", 8, [this](World& world) { edit(world); }},
              {"save", 4, [this](World& world) { save(world); }},
              {"repeat", 3, [this](World& world) { repeat(world); }}};
-    expected = {"calls of earlier clients", "calls with a feature", "calls that a feature has left",
-                "requests repeated after an upgrade", "erasing calls refused"};
+    expected = {"calls of earlier clients", "calls with a feature", "requests repeated after an upgrade",
+                "erasing calls refused"};
   }
 
   void add_to(Commands& commands, std::size_t version) const override { codes_[version].declare(commands); }

@@ -33,8 +33,10 @@ class Blocking(RemoteCase):
     def test_a_holder_learns_what_becomes_of_its_lease(self):
         leases = program.Program(sys.argv[2], {'VERSION': 'leases'})
         member = self.serve(leases)
-        client, told = self.client(member), ['held']
+        client, told = self.client(member), []
         kept = client.keep_alive(client.call('grant', 3), told.append)
+        self.assertEqual(told[0], 'held')
+        self.raised(TypeError, client.keep_alive, kept.id, asyncio.sleep)
         member.kill()
         wait_until('the lease may be lost', lambda: told[-1] == 'uncertain')
         self.assertFalse(kept.is_held)
