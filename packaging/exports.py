@@ -32,7 +32,8 @@ def public_names():
         names = re.findall(r"(?m)^(?:class|struct) (?:\[\[\w+\]\] )?(\w+) [^;\n]*\{", text)
         names += re.findall(r"(?m)^[\w\[][^(\n]* (\w+)\(", text)
         spaces = re.findall(r"(?m)^namespace (flotilla\S*)", text)
-        for space in spaces + (["flotilla::detail"] if "\nnamespace detail {" in text else []):
+        spaces += [f"flotilla::{inner}" for inner in re.findall(r"(?m)^namespace (detail|model) \{", text)]
+        for space in spaces:
             yield from (mangled(f"{space}::{name}") for name in names)
 
 

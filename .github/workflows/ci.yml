@@ -18,7 +18,7 @@ jobs:
         stage: >-
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '["ci"]' ||
           '["tests upgrade seeds lifecycle crash chaos", "tsan", "fuzz", "asan", "install", "containers", "redis-clients",
-          "upgrades", "limits", "sources", "soak", "mutants", "port-debian14", "port-newest",
+          "upgrades", "namespace", "limits", "sources", "soak", "mutants", "port-debian14", "port-newest",
           "port-libcxx", "port-musl", "port-aarch64"]') }}
     runs-on: ubuntu-24.04
     timeout-minutes: 360

@@ -10,6 +10,8 @@ from archive_case import CLIENTS, PATIENCE, Position, dial, frame, receive, requ
 
 COMMAND, SUBSCRIBE, ANSWER, NEWS = 2, 11, 64, 65
 PUT, REMOVE = 1, 2
+RESET = 1
+EVERYTHING = bytes(struct.calcsize('<3IBBQ3B2I'))  # a subscription without names, a position, flags, ranges or topics
 
 
 def texts(*words):
@@ -46,11 +48,11 @@ def command(member, name, *arguments):
 def states(member):
     """Yields positions of the change feed, each with a dictionary from (table, key) to the value."""
     pairs = {}
-    for kind, fields in request(member, SUBSCRIBE, texts('', '', '') + b'\0'):
+    for kind, fields in request(member, SUBSCRIBE, EVERYTHING):
         if kind != NEWS:
             continue
-        _, _, index, digest, is_reset, count = fields.numbers('QQQQBI')
-        if is_reset:
+        _, _, index, digest, form, count = fields.numbers('QQQQBI')
+        if form == RESET:
             pairs.clear()
         for _ in range(count):
             operation = fields.numbers('QQB')[2]

@@ -121,7 +121,8 @@ class Steps(SchemaCase):
         member.close()
         log = self.program.run('log', member.directory, '--command', '__schema')
         begun = re.search(r'(\d+) .* __schema: begin to build the index users.by_city, at the default pace', log)[1]
-        piece = re.search(rf'(\d+) .* __schema: continue the step of users that entry {begun} has begun', log)[1]
+        # The first entry that continues a step does no work. It measures what an empty entry costs.
+        piece = re.findall(rf'(\d+) .* __schema: continue the step of users that entry {begun} has begun', log)[1]
         self.assertRegex(application('indexes').run('explain', member.directory, piece),
                          r'(?s)step +continue the step of users.*"flotilla:sorting": put')
         explained = self.program.attempt('explain', member.directory, begun)

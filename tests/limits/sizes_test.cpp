@@ -211,6 +211,70 @@ TEST_CASE("Name and arguments of a timer") {
   subject.refuses(call_with_size(db, "later", room + 1), Errc::invalid_argument);
 }
 
+TEST_CASE("Rows that one `remove()` of a selection takes") {
+  static constexpr auto numbers = model::table<std::uint32_t, bool>("numbers");
+  static constexpr Command<void(std::uint32_t)> fill{"fill"};
+  static constexpr Command<std::size_t()> remove_all{"remove_all"};
+  Subject subject;
+  subject.commands.add(numbers);
+  subject.commands.add(fill, [](WriteTxn& txn, std::uint32_t count) {
+    for (std::uint32_t number = 0; number < count; ++number) numbers(txn).put(number, true);
+  });
+  subject.commands.add(remove_all, [](WriteTxn& txn) { return numbers(txn).all().remove(); });
+  DB& db = subject.open();
+  must(db.call(fill, 100'000U));
+  CHECK(must(db.call(remove_all)) == 100'000);
+  must(db.call(fill, 100'001U));
+  subject.refuses(db.call(remove_all), Errc::command_failed);
+}
+
+TEST_CASE("What the writes in a savepoint replace or remove") {
+  Subject subject;
+  subject.commands.add("fill", [](WriteTxn& txn, const Args& args) {
+    txn.table("t").put("a", filler(64 * mib));
+    txn.table("t").put("b", filler(size_in(args)));
+    return Bytes();
+  });
+  subject.commands.add("empty", [](WriteTxn& txn, const Args&) {
+    const Result<void> removed = txn.savepoint([&] {
+      for (const char* const key : {"a", "b"}) txn.table("t").remove(key);
+    });
+    return removed.map([] { return Bytes(); });
+  });
+  DB& db = subject.open();
+  const std::size_t room = 64 * mib - std::size_t{2} * (256 + 1);
+  must(call_with_size(db, "fill", room));
+  must(db.command("empty", {}).get());
+  must(call_with_size(db, "fill", room + 1));
+  subject.refuses(db.command("empty", {}).get(), Errc::command_failed);
+}
+
+TEST_CASE("Lifetime of a lease") {
+  using std::chrono::milliseconds;
+  static constexpr Command<void(model::LeaseId)> expire{"expire"};
+  static constexpr Command<model::LeaseId(milliseconds)> grant{"grant"};
+  Subject subject;
+  subject.commands.add(model::leases);
+  subject.commands.add(expire, [](WriteTxn&, model::LeaseId) {});
+  subject.commands.add(grant,
+                       [](WriteTxn& txn, milliseconds lifetime) { return model::grant_lease(txn, lifetime, expire); });
+  DB& db = subject.open();
+  const milliseconds year = std::chrono::days(366);
+  for (const milliseconds lifetime : {milliseconds(1000), year}) must(db.call(grant, lifetime));
+  for (const milliseconds lifetime : {milliseconds(999), year + milliseconds(1)})
+    subject.refuses(db.call(grant, lifetime), Errc::invalid_argument);
+}
+
+TEST_CASE("Ranges and topics of a subscription") {
+  Subject subject;
+  DB& db = subject.open();
+  Subscribe wanted{.topics = {"alarms"}};
+  for (int table = 1; table < 1000; ++table) wanted.ranges.push_back({.table = std::to_string(table)});
+  must(db.subscribe(wanted, [](const News&) {}));
+  wanted.topics.emplace_back("news");
+  subject.refuses(db.subscribe(wanted, [](const News&) {}), Errc::invalid_argument);
+}
+
 TEST_CASE("Result of a command") {
   Subject subject;
   subject.commands.add("answer", [](WriteTxn&, const Args& args) { return filler(size_in(args)); });

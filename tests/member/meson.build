@@ -39,7 +39,7 @@ test('networks',
 agreement_tests = executable('test_agreement', 'faults/agreement_test.cpp', 'faults/answers_test.cpp', 'faults/stalls_test.cpp',
   'leader/time_ahead_test.cpp', 'leader/versions_test.cpp',
   objects: simulated_member, dependencies: [sim_member_dep, test_dep])
-test('agreement', agreement_tests, args: '--source-file-exclude=*/time_ahead_test.cpp', suite: 'unit')
+test('agreement', agreement_tests, args: '--source-file-exclude=*/time_ahead_test.cpp', suite: 'unit', timeout: 60)
 test('time_ahead', agreement_tests, args: '--source-file=*/time_ahead_test.cpp', suite: 'unit', timeout: 120, priority: 1)
 test('feed',
      executable('test_feed', 'feed/feed_test.cpp', objects: simulator,

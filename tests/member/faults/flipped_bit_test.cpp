@@ -148,6 +148,8 @@ TEST_CASE("a sole voter does not start with a value that has changed on the disk
 
 TEST_CASE("a member that starts with a changed value repairs itself, even if it has the only complete log") {
   Cluster cluster(3);
+  // If it also lacked earlier entries, it would need their records from member 1 (docs/design.md, "Outvoted members").
+  REQUIRE(cluster[2].barrier().get());
   cluster.stop(2);
   put_balance(cluster[0]);
   REQUIRE(cluster[1].barrier().get());

@@ -125,11 +125,11 @@ TEST_CASE("a subscriber continues on another member, and hears nothing twice") {
   cluster.run_for(1s);
   CHECK(first.heard == "view, a=1, b=1, c=1");
   CHECK(second.heard == "d=1, e=1, f=1");
-  // The members record nothing before their first subscription.
+  // A member without earlier subscribers finds the changes in its redo records.
   Listener third;
-  const Subscription unknown = cluster.subscribe(0, {.table = "t", .from = first.position}, third.handler());
+  const Subscription cold = cluster.subscribe(0, {.table = "t", .from = first.position}, third.handler());
   cluster.run_for(1s);
-  CHECK(third.heard == "view");
+  CHECK(third.heard == "d=1, e=1, f=1");
 }
 
 TEST_CASE("a subscriber that continues in a restored cluster begins with a view, although the indexes are the same") {
