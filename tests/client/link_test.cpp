@@ -91,7 +91,7 @@ class FakeMember {
     time_ += hour;
     const auto number = static_cast<std::size_t>(commands_++);
     const Reaction reaction = number < script_.size() ? script_[number] : Reaction::answer;
-    if (reaction == Reaction::answer && has_leader_) send(Errc{}, address());
+    if (reaction == Reaction::answer && has_leader_) send(Errc{}, address() + std::string(sizeof(Index), '\0'));
     if (reaction == Reaction::refuse) send(Errc::overloaded, "too many calls");
     if (reaction == Reaction::object) send(Errc::invalid_argument, "nothing was changed");
     if (reaction == Reaction::expire) send(Errc::timeout, "too late");

@@ -158,7 +158,7 @@ TEST_CASE("a call that sets a new field is refused until every voter knows the f
   const Result<void> early = upgraded.call(place<NewOrder>(NewOrder{"bolt", 10}), {.request_id = "same"});
   REQUIRE_FALSE(early);
   CHECK(early.error() == Errc::unknown_command);
-  CHECK(early.error().message().find("declares other parameters") != std::string::npos);
+  CHECK(early.error().message().find("the field discount in parameter 1") != std::string::npos);
   const auto reported = [&] {
     return upgraded.status().commands_without_version.size() + other->status().commands_without_version.size();
   };
@@ -282,8 +282,9 @@ TEST_CASE("a learner with other parameters gets the results of the voters") {
     const Result<void> there = voter.call(place<NewOrder>, {"bolt", 10});
     const Result<void> here = learner.call(place<NewOrder>, {"bolt", 10});
     REQUIRE_FALSE(here);
-    CHECK(here.error() == Errc::invalid_argument);
-    CHECK(here.error().message() == there.error().message());
+    CHECK(here.error() == Errc::unknown_command);
+    for (const Error& error : {here.error(), there.error()})
+      CHECK(error.message().find("the field discount in parameter 1") != std::string::npos);
   }
   SUBCASE("it does not fail a call that their untyped command has accepted") {
     const auto untyped = [](WriteTxn& txn, const Args&) -> Result<Bytes> {
@@ -309,11 +310,12 @@ TEST_CASE("a learner with other parameters gets the results of the voters") {
   }
 }
 
-TEST_CASE("a caller that cannot decode a result learns that the command took effect") {
+TEST_CASE("a caller that could not decode the result is refused before the command runs") {
   test::TempDir dir;
   DB db = open_member(dir / "data", "", shop<OldOrder>());
   const Result<int> called = db.call(Command<int(OldOrder)>("place"), {"nut"});
-  CHECK(called.error().outcome() == Outcome::succeeded);
+  CHECK(called.error() == Errc::invalid_argument);
+  CHECK(db.read()->table("orders").size() == 0);
 }
 
 TEST_CASE("a learner that lacks commands is not promoted, and a command that a voter lacks is refused") {

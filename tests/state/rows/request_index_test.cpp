@@ -106,9 +106,8 @@ TEST_CASE("a batch whose commit fails leaves the request index as it was") {
     for (std::uint64_t left = random.below(30); left > 0; --left) {
       const std::string id = std::to_string(random.below(400));
       time += random.below(4);
-      Index entry;
       const bool is_known = expiries[id] > time;
-      REQUIRE(requests.entry_of(rows, id, time, entry) == (is_known ? 0 : MDB_NOTFOUND));
+      REQUIRE(requests.find(rows, {.request = {.id = id}}, time).value().has_value() == is_known);
       expiries[id] = std::max(expiries[id], time) + 1 + random.below(500);
       REQUIRE(requests.put(rows, id, {.expires = expiries[id]}, time) == 0);
     }
