@@ -266,7 +266,7 @@ std::uint64_t Disk::map_bytes() const {
 }
 
 std::chrono::nanoseconds Disk::page_search_time() const {
-  return databases_.get()->environment().page_search_time();
+  return databases_.get()->environment().page_searches().time();
 }
 
 }  // namespace flotilla::state

@@ -129,7 +129,7 @@ class Disk {
   std::uint64_t contents_bytes() const;
   /// Largest possible size of the file.
   std::uint64_t map_bytes() const;
-  /// See Environment::page_search_time(). It begins at 0 with each file.
+  /// See buffer::PageSearches. It begins at 0 with each file.
   std::chrono::nanoseconds page_search_time() const;
 
  private:

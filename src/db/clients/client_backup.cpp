@@ -10,7 +10,9 @@
 namespace flotilla::db {
 namespace {
 
-constexpr std::size_t part_bytes = 1u << 20;
+// Buffers of these sizes are reused by the allocator. Larger ones would get new pages each time, which the kernel fills with zeros.
+constexpr std::size_t part_bytes = 256u << 10;
+constexpr std::size_t data_frame_bytes = 64u << 10;
 
 }  // namespace
 
@@ -59,7 +61,8 @@ void ClientBackup::send(const Result<Bytes>& part) {
   if (!part) return frames_->close();
   sent_ += part->size();
   if (sent_ == backup_->size()) backup_.reset();
-  frames_->send(client::data_frame, *part);
+  for (std::size_t at = 0; at < part->size(); at += data_frame_bytes)
+    frames_->send(client::data_frame, std::string_view(*part).substr(at, data_frame_bytes));
 }
 
 }  // namespace flotilla::db

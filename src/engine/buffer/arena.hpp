@@ -2,16 +2,18 @@
 // whole arena, so views of it stay valid.
 #pragma once
 
-#include <sys/mman.h>
-
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
+#include <memory>
 #include <new>
 #include <string_view>
+#include <utility>
 
 #include "base/assert.hpp"
 #include "base/stripe.hpp"
+#include "engine/buffer/spare_memory.hpp"
 #include "engine/lmdb/mapped_pages.hpp"
 #include "flotilla/txn.hpp"
 
@@ -65,7 +67,7 @@ struct Node {
 };
 static_assert(key_bytes_max < 512 && duplicate_bytes_max < 512);
 
-/// The memory starts as zeros. Records are allocated upwards from its beginning, and tree pages, which are whole cache
+/// Records are allocated upwards from its beginning, and tree pages, which are whole cache
 /// lines, downwards from its end. Thread: any for at(), and the writer for the rest.
 class Arena {
  public:
@@ -73,25 +75,26 @@ class Arena {
   static constexpr std::size_t line_bytes = 64;
 
   /// Throws std::bad_alloc.
-  explicit Arena(std::size_t bytes)
-      : bytes_(bytes / line_bytes * line_bytes),
-        memory_(::mmap(nullptr, bytes_, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0)) {
-    if (memory_ == MAP_FAILED) throw std::bad_alloc();  // NOLINT(performance-no-int-to-ptr)
-    ::madvise(memory_, bytes_, MADV_HUGEPAGE);          // only for speed
-  }
+  Arena(std::size_t bytes, std::shared_ptr<SpareMemory> spare)
+      : bytes_(bytes / line_bytes * line_bytes), spare_(std::move(spare)), memory_(spare_->take(bytes_, is_zeroed_)) {}
   Arena(const Arena&) = delete;
   Arena& operator=(const Arena&) = delete;
-  ~Arena() { ::munmap(memory_, bytes_); }
+  ~Arena() { spare_->give_back(std::move(memory_)); }
 
   template <class T>
   T* at(Offset offset) const noexcept {
-    return reinterpret_cast<T*>(static_cast<char*>(memory_) + std::size_t{offset} * unit_bytes);
+    return reinterpret_cast<T*>(memory_.get() + std::size_t{offset} * unit_bytes);
   }
   Offset add_record(std::size_t bytes) {
     FLOTILLA_ASSERT(bytes <= free_bytes());
     const auto offset = static_cast<Offset>(low_ / unit_bytes);
     low_ += (bytes + unit_bytes - 1) / unit_bytes * unit_bytes;
     prefetch(at<char>(offset) + 16 * line_bytes, 2 * line_bytes);
+    return offset;
+  }
+  Offset add_zeros(std::size_t bytes) {
+    const Offset offset = add_record(bytes);
+    if (!is_zeroed_) std::memset(at<char>(offset), 0, bytes);
     return offset;
   }
   Offset add_page(std::size_t bytes) {
@@ -104,7 +107,9 @@ class Arena {
 
  private:
   const std::size_t bytes_;
-  void* const memory_;
+  const std::shared_ptr<SpareMemory> spare_;
+  bool is_zeroed_ = false;
+  Mapping memory_;
   // The writer's fields have a cache line of their own. The first line of the memory stays unused, so no offset is 0.
   alignas(stripe_alignment) std::size_t low_ = line_bytes;
   std::size_t high_ = bytes_;

@@ -32,7 +32,7 @@ bool BufferedTxn::is_off(std::uint64_t time) {
   constexpr std::uint64_t second = 1'000'000;
   if (!policy_) return false;
   if (policy_->begin_batch(time)) {
-    bool is_wanted = policy_->decide(buffer_.take_merged_steps());
+    bool is_wanted = policy_->decide(buffer_.take_merged_steps(), buffer_.backing().page_searches.time());
     if (is_wanted && (mode_ != Mode::on || time - resized_at_ >= second)) {
       resized_at_ = time;
       is_wanted = buffer_.resize();

@@ -51,7 +51,7 @@ class FlushReadAhead {
   DiskReadDetector disk_;
 };
 
-int write_view(DirectTxn& txn, const View& view, std::atomic<double>& progress) {
+int write_view(DirectTxn& txn, const View& view, PageSearches& searches, std::atomic<double>& progress) {
   MDB_txn* raw = nullptr;
   if (const int code = txn.in_lmdb(raw); code != 0) return code;
   std::uint64_t sort_keys = 1;
@@ -70,7 +70,11 @@ int write_view(DirectTxn& txn, const View& view, std::atomic<double>& progress) 
       const Version* const version = visible.version;
       const Node& node = *at.node();
       const KeyValue pair = node.pair(*version);
-      int code = txn.write(dbi, node.kind(), PairWrite::of(node.kind(), version->is_removed, pair), nullptr);
+      const auto write = [&] {
+        return txn.write(dbi, node.kind(), PairWrite::of(node.kind(), version->is_removed, pair), nullptr);
+      };
+      const bool is_large = pair.second.size() >= PageSearches::large_value_bytes_min;
+      int code = is_large ? searches.measure(pair.second.size(), write) : write();
       if (code == MDB_NOTFOUND && version->is_removed) code = 0;  // only the buffer ever had this pair
       value_bytes += pair.second.size();
       const bool moves_all = value_bytes >= changed_bytes_max;
@@ -88,8 +92,11 @@ int write_view(DirectTxn& txn, const View& view, std::atomic<double>& progress) 
 
 }  // namespace
 
-int store_view(MDB_env* env, MDB_dbi reserved, const View& view, std::atomic<double>& progress) {
-  return DirectTxn(env, reserved).run_and_commit([&](DirectTxn& txn) { return write_view(txn, view, progress); });
+int store_view(MDB_env* env, MDB_dbi reserved, const View& view, PageSearches& searches,
+               std::atomic<double>& progress) {
+  return DirectTxn(env, reserved).run_and_commit([&](DirectTxn& txn) {
+    return write_view(txn, view, searches, progress);
+  });
 }
 
 }  // namespace flotilla::state::buffer

@@ -34,11 +34,11 @@ void append_to(void* record_end, std::string_view first, std::string_view second
 LookupKey::LookupKey(MDB_dbi dbi, const SortKey& where) noexcept
     : table(dbi), sort_key(where), hash(hash_key(dbi, where)) {}
 
-Layer::Layer(std::size_t bytes)
-    : arena_(bytes + bytes / 4 + 2 * write_bytes_max),
+Layer::Layer(std::size_t bytes, std::shared_ptr<SpareMemory> spare)
+    : arena_(bytes + bytes / 4 + 2 * write_bytes_max, std::move(spare)),
       bytes_(bytes),
       slot_count_(bytes / bytes_per_slot + 16),
-      slots_(arena_.at<Slot>(arena_.add_record(slot_count_ * sizeof(Slot)))),
+      slots_(arena_.at<Slot>(arena_.add_zeros(slot_count_ * sizeof(Slot)))),
       empty_ranges_(std::make_unique<EmptyRanges>()) {}
 
 Layer::~Layer() = default;

@@ -42,7 +42,7 @@ class Layer {
  public:
   /// The layer counts as full at `bytes`, and has room for a quarter more, so that the running batch can finish. Throws
   /// std::bad_alloc.
-  explicit Layer(std::size_t bytes);
+  Layer(std::size_t bytes, std::shared_ptr<SpareMemory> spare);
   ~Layer();
 
   /// Returns nullptr if the key was never written in this layer.

@@ -39,7 +39,7 @@ bool Policy::begin_batch(std::uint64_t time) noexcept {
   return now_ - since_ >= (is_on_ ? 100 : 20) * millisecond;
 }
 
-bool Policy::decide(std::uint64_t merged_steps) noexcept {
+bool Policy::decide(std::uint64_t merged_steps, std::chrono::nanoseconds searched) noexcept {
   const double seconds = static_cast<double>(now_ - std::exchange(since_, now_)) / second;
   const std::uint64_t pages = std::exchange(pages_, 0);
   if (is_on_ && merged_steps > pages * merged_steps_per_page) {
@@ -50,7 +50,11 @@ bool Policy::decide(std::uint64_t merged_steps) noexcept {
   const double rewritten = static_cast<double>(pages) * page_bytes;
   const double amplification = rewritten / static_cast<double>(std::exchange(bytes_, 0) + 1);
   const double units_per_second = rewritten / static_cast<double>(unit_bytes_) / seconds;
-  is_on_ = now_ >= off_until_ && amplification >= (is_on_ ? 3 : 5) && units_per_second >= (is_on_ ? 8 : 32);
+  // LMDB begins its search for free pages again in each transaction, and a flush is only one.
+  const std::chrono::duration<double> searching = searched - std::exchange(searched_, searched);
+  if (searching.count() > seconds / 4) on_until_ = now_ + 10 * second;
+  const bool saves_pages = amplification >= (is_on_ ? 3 : 5) && units_per_second >= (is_on_ ? 8 : 32);
+  is_on_ = now_ >= off_until_ && (saves_pages || now_ < on_until_);
   return is_on_;
 }
 

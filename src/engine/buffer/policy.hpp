@@ -1,10 +1,11 @@
 // Decides when an automatic write buffer is worth its cost (docs/design.md, "The write buffer").
 //
 // It estimates from the keys alone how many pages the batches would rewrite, so it works the same with and without the buffer.
-// It measures in log time, so a simulation repeats exactly. No result depends on it.
+// It measures in log time, so a simulation repeats exactly, unless large values meet a fragmented file. No result depends on it.
 #pragma once
 
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -24,8 +25,8 @@ class Policy {
   /// Counts a batch that begins at this log time. Returns whether enough time has passed to call decide().
   bool begin_batch(std::uint64_t time) noexcept;
   /// Returns whether the writes since the last call are worth buffering. `merged_steps` is how often cursors had to merge the
-  /// buffer with LMDB in that time.
-  bool decide(std::uint64_t merged_steps) noexcept;
+  /// buffer with LMDB in that time. `searched` is PageSearches::time().
+  bool decide(std::uint64_t merged_steps, std::chrono::nanoseconds searched) noexcept;
   /// Keeps the buffer off for a second, because there is no room for it.
   void wait_for_room() noexcept;
 
@@ -46,7 +47,9 @@ class Policy {
   std::uint64_t bytes_ = 0;
   std::uint64_t now_ = 0;
   std::uint64_t off_until_ = 0;
-  std::uint64_t pause_ = 0;  ///< the last one for the sake of scans
+  std::uint64_t on_until_ = 0;
+  std::chrono::nanoseconds searched_{};  ///< at the last decision
+  std::uint64_t pause_ = 0;              ///< the last one for the sake of scans
   bool is_on_ = false;
 };
 

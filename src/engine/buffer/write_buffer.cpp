@@ -50,10 +50,12 @@ WriteBuffer::~WriteBuffer() {
 template <class Change>
 void WriteBuffer::change_layers(Change change) {
   View before;  // frees its layers after the lock is released
+  Mapping unused;
   const std::lock_guard lock(layers_mutex_);
   before = layers_;
   change(layers_.parts[View::active].layer, layers_.parts[View::sealed].layer);
   if (!is_unstored(layers_.parts[View::sealed])) layers_.parts[View::sealed] = {};
+  unused = spare_->set_wanted(!layers_.empty());
   generation_ = ++layers_.generation;
 }
 
@@ -89,7 +91,9 @@ int WriteBuffer::store() {
     refresh(view);
     view.see_published();
     if (std::ranges::any_of(view.parts, has_unstored)) {
-      if (const int code = store_view(backing_.env, backing_.reserved, view, progress_); code != 0) return code;
+      if (const int code = store_view(backing_.env, backing_.reserved, view, backing_.page_searches, progress_);
+          code != 0)
+        return code;
       contents_bytes_ = backing_.contents_bytes();
       for (const auto& [layer, commit] : view.parts) {
         if (layer) layer->set_stored(commit);
@@ -173,7 +177,7 @@ std::shared_ptr<Layer> WriteBuffer::make_layer() {
   std::erase_if(made_, [](const auto& layer) { return layer.expired(); });
   if (made_.size() == layers_max) return nullptr;
   try {
-    auto layer = std::make_shared<Layer>(layer_bytes_);
+    auto layer = std::make_shared<Layer>(layer_bytes_, spare_);
     made_.push_back(layer);
     return layer;
   } catch (const std::bad_alloc&) {

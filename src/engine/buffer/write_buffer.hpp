@@ -16,6 +16,7 @@
 
 #include "engine/buffer/flush_room.hpp"
 #include "engine/buffer/limits.hpp"
+#include "engine/buffer/page_searches.hpp"
 #include "engine/buffer/view.hpp"
 #include "files/file.hpp"
 #include "flotilla/options.hpp"
@@ -28,6 +29,7 @@ struct Backing {
   MDB_dbi reserved;
   std::string_view map;  ///< see Environment::map()
   std::size_t page_bytes;
+  PageSearches& page_searches;
   files::FileSystem& files;
   std::filesystem::path directory;
   std::function<std::uint64_t()> contents_bytes;
@@ -102,8 +104,9 @@ class WriteBuffer {
   std::mutex flush_mutex_;
   std::mutex room_mutex_;
   mutable std::mutex layers_mutex_;
-  FlushRoom room_;                                 // guarded by room_mutex_
-  View layers_{.generation = 1};                   // guarded by layers_mutex_
+  FlushRoom room_;                // guarded by room_mutex_
+  View layers_{.generation = 1};  // guarded by layers_mutex_
+  const std::shared_ptr<SpareMemory> spare_ = std::make_shared<SpareMemory>();
   std::vector<std::weak_ptr<Layer>> made_;         // all layers that may still exist; only for the apply thread
   std::atomic<std::uint64_t> contents_bytes_ = 0;  ///< of LMDB, while there is a layer
   std::atomic<double> progress_ = 1;

@@ -77,10 +77,10 @@ void Database::set_buffer(buffer::Limits limits, const LogSink& log_sink) {
   if (limits.bytes == 0) return;
   limits.file_bytes_max = std::min(limits.file_bytes_max, env.map_bytes());
   const auto contents_bytes = [&env] { return env.live_bytes(); };
-  buffer_ =
-      std::make_unique<buffer::WriteBuffer>(buffer::Backing{env.handle(), env.reserved(), env.map(), env.page_bytes(),
-                                                            env.files(), env.directory(), contents_bytes, log_sink},
-                                            limits);
+  buffer_ = std::make_unique<buffer::WriteBuffer>(
+      buffer::Backing{env.handle(), env.reserved(), env.map(), env.page_bytes(), env.page_searches(), env.files(),
+                      env.directory(), contents_bytes, log_sink},
+      limits);
   buffered_ = std::make_unique<buffer::BufferedTxn>(*buffer_, *direct_);
 }
 

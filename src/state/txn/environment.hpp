@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "base/fork.hpp"
+#include "engine/buffer/page_searches.hpp"
 #include "engine/lmdb/checkpoint.hpp"
 #include "engine/lmdb/data_file.hpp"
 #include "engine/lmdb/freed_pages.hpp"
@@ -113,11 +114,7 @@ class Environment {
   std::uint64_t live_bytes() const;
   /// Largest possible size of the file.
   std::uint64_t map_bytes() const noexcept;
-  /// The processor time that puts of large values have spent on the search for adjacent free pages in this file.
-  std::chrono::nanoseconds page_search_time() const noexcept {
-    return std::chrono::nanoseconds(page_search_time_.load());
-  }
-  void add_page_search(std::chrono::nanoseconds time) const noexcept { page_search_time_ += time.count(); }
+  buffer::PageSearches& page_searches() const noexcept { return page_searches_; }
 
   /// Makes the file somewhat longer than used_bytes(). Thread: apply, between two transactions.
   ///
@@ -160,7 +157,7 @@ class Environment {
   std::optional<Pin> held_;                   // guarded by held_mutex_
   std::atomic<std::size_t> held_txn_id_ = 0;  ///< of the last hold()
   mutable FreedPages freed_;
-  mutable std::atomic<std::int64_t> page_search_time_ = 0;
+  mutable buffer::PageSearches page_searches_;
   mutable std::mutex loss_mutex_;      // held from a sync until its result is in loss_
   mutable std::atomic<int> loss_ = 0;  // an errno
   mutable std::mutex damage_mutex_;

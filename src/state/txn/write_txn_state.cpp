@@ -34,20 +34,6 @@ constexpr unsigned refused = std::numeric_limits<unsigned>::max();  ///< the tab
 /// Number of commands that this process has begun.
 std::atomic<std::uint64_t> commands_begun = 0;
 
-std::chrono::nanoseconds processor_time() noexcept {
-  timespec now{};
-  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
-  return std::chrono::seconds(now.tv_sec) + std::chrono::nanoseconds(now.tv_nsec);
-}
-
-/// Makes the put of a large value. What it takes beyond a generous time for its bytes counts as a search for adjacent pages.
-int put_timed(const state::Environment& env, std::size_t bytes, const auto& put) {
-  const auto expected = processor_time() + std::chrono::microseconds(200 + bytes / 256);
-  const int code = put();
-  if (const auto now = processor_time(); now > expected) env.add_page_search(now - expected);
-  return code;
-}
-
 Error other_kind(std::string_view name, TableKind kind) {
   return {Errc::invalid_argument,
           kind == TableKind::plain
@@ -495,7 +481,7 @@ int WriteTxnState::write_pair(MDB_dbi dbi, TableKind kind, state::PairWrite writ
   if ((handle & runs_bit) != 0) return add_entry(*dbi, key, value), Result<void>();
   const bool is_large = value.size() >= large_value_bytes_min;
   const auto write = [&] { return write_pair(*dbi, kind, {false, key, value}); };
-  const int code = is_large && !txn_.is_buffered() ? put_timed(env_, value.size(), write) : write();
+  const int code = is_large && !txn_.is_buffered() ? env_.page_searches().measure(value.size(), write) : write();
   if (code != 0) return failed(code, "put");
   if (is_large) large_value_bytes_ += value.size();
   changed(Operation::put, *dbi, key, value, {key, value});

@@ -212,7 +212,7 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   std::shared_ptr<const state::Catalog> staged_catalog() const noexcept { return catalog_; }
 
  private:
-  static constexpr std::size_t large_value_bytes_min = 8U << 10;
+  static constexpr std::size_t large_value_bytes_min = state::buffer::PageSearches::large_value_bytes_min;
 
   struct Missing {
     std::string name;

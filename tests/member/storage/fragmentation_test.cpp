@@ -65,7 +65,7 @@ TEST_CASE("a member compacts a fragmented file, and reports the next one until D
   };
   const auto search = [&] {
     const ReadTxn txn = db.read().value();
-    detail::ReadTxnState::of(txn).database().environment().add_page_search(1min);
+    detail::ReadTxnState::of(txn).database().environment().page_searches().add(1min);
     return db.status();
   };
   free_pages();
