@@ -60,7 +60,7 @@ declare -A below=(
   [src/db/consumers]='top threads open tokens' [src/db/clients]='top threads tokens queries'
   [lib/http/request]='' [lib/http/exchange]=request [lib/http/openapi]='request exchange' [lib/http/tables]='request exchange'
   [lib/http/calls]='request exchange openapi' [lib/http/cluster]='request exchange' [lib/http/page]='request exchange tables'
-  [lib/http/socket]='request exchange calls'
+  [lib/http/socket]='request exchange calls tables'
   [lib/http/application]='request exchange'
   [lib/redis/resp]='' [lib/redis/keyspace]=resp [lib/redis/table]='resp keyspace' [lib/redis/types]='resp keyspace table'
   [lib/redis/lua]='resp keyspace table types' [lib/redis/shared]='resp keyspace table types'

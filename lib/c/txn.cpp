@@ -1,5 +1,8 @@
 // The transactions, tables and cursors of flotilla.h.
 #include <algorithm>
+#include <cstdint>
+#include <string>
+#include <vector>
 
 #include "c/boundary.hpp"
 #include "c/handles.hpp"
@@ -104,6 +107,32 @@ int flotilla_cursor_move(flotilla_cursor* cursor, int move, flotilla_bytes* key,
     *key = bytes_of(pair.first);
     *value = bytes_of(pair.second);
     return FLOTILLA_OK;
+  });
+}
+
+int flotilla_cursor_copy(flotilla_cursor* cursor, int move, const flotilla_bytes* end, size_t* count, int* is_last,
+                         flotilla_buffer* pairs) {
+  return guarded([&] {
+    require(cursor, count, is_last, pairs);
+    if (move != FLOTILLA_NEXT && move != FLOTILLA_PREVIOUS)
+      throw std::invalid_argument("a cursor copies with FLOTILLA_NEXT or FLOTILLA_PREVIOUS");
+    constexpr std::size_t bytes_wanted = 256U << 10U;
+    Cursor& at = cursor->cursor;
+    std::string bytes;
+    std::vector<std::uint32_t> sizes;
+    bool has_ended = false;
+    while (sizes.size() / 2 < *count && bytes.size() < bytes_wanted) {
+      has_ended =
+          !move_cursor(at, move, {}) || (end != nullptr && (at.key() < view_of(*end)) != (move == FLOTILLA_NEXT));
+      if (has_ended) break;
+      for (const std::string_view part : {at.key(), at.value()}) {
+        bytes += part;
+        sizes.push_back(static_cast<std::uint32_t>(part.size()));
+      }
+    }
+    give(bytes.append(reinterpret_cast<const char*>(sizes.data()), sizes.size() * sizeof sizes[0]), pairs);
+    *count = sizes.size() / 2;
+    *is_last = has_ended ? 1 : 0;
   });
 }
 

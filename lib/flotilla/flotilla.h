@@ -128,6 +128,14 @@ enum { FLOTILLA_FIRST = 0, FLOTILLA_LAST = 1, FLOTILLA_NEXT = 2, FLOTILLA_PREVIO
 /// Moves the cursor, and gives the pair that it is on. Returns FLOTILLA_NOT_FOUND if there is none. The next move must
 /// then be FLOTILLA_FIRST, FLOTILLA_LAST or FLOTILLA_SEEK.
 int flotilla_cursor_move(flotilla_cursor* cursor, int move, flotilla_bytes* key, flotilla_bytes* value);
+/// Makes up to `*count` moves FLOTILLA_NEXT or FLOTILLA_PREVIOUS, and copies their pairs. That is for languages in which each call
+/// of C is expensive. It stops early after about 256 KiB, and sets `*count` to the number of pairs. The buffer has each key and
+/// its value, and then the size of each of those as a uint32_t, without alignment.
+///
+/// `*is_last` becomes 1 if the table has ended, or if the next key is not below `*end`, or below it for FLOTILLA_PREVIOUS. `end`
+/// may be NULL. Otherwise, the cursor is on the last pair that was copied.
+int flotilla_cursor_copy(flotilla_cursor* cursor, int move, const flotilla_bytes* end, size_t* count, int* is_last,
+                         flotilla_buffer* pairs);
 /// Ends a cursor before its transaction does.
 void flotilla_cursor_free(flotilla_cursor* cursor);
 

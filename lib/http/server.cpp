@@ -12,6 +12,7 @@
 #include "flotilla/detail/host.hpp"
 #include "flotilla/http.hpp"
 #include "http/application/visit.hpp"
+#include "http/calls/commands.hpp"
 #include "http/exchange/authenticator.hpp"
 #include "http/exchange/exchange.hpp"
 #include "http/page/page.hpp"
@@ -32,6 +33,7 @@ constexpr std::chrono::seconds linger_max{5};    ///< for the rest of a request 
 struct Server {
   const HttpOptions options;
   const std::vector<model::Function> queries;
+  const std::vector<std::shared_ptr<const model::Function>> commands;
   const std::unique_ptr<const Application> application;  ///< nullptr without routes
   const Listings listings{options.listings_max};
   Page page = {};
@@ -356,6 +358,7 @@ asio::awaitable<void> serve(DB& db, std::shared_ptr<Server> server, AsioStream c
                       .listings = server->listings,
                       .page = server->page,
                       .queries = server->queries,
+                      .commands = server->commands,
                       .client = client,
                       .watchdog = connection.watchdog,
                       .unsent = unsent,
@@ -396,8 +399,8 @@ Result<void> start_server(DB& db, HttpOptions options, std::unique_ptr<const App
   if (!options.token.empty()) detail::add_client_credential(db.streams());
   auto functions = model::functions_of(db);
   if (!functions) return fail(functions.error());
-  const std::shared_ptr<http::Server> server(
-      new http::Server{std::move(options), std::move(functions->queries), std::move(application)});
+  const std::shared_ptr<http::Server> server(new http::Server{std::move(options), std::move(functions->queries),
+                                                              http::commands_of(db), std::move(application)});
   // As long as somebody listens, this member keeps the newest changes. Without them, a watcher that comes from another
   // member would have to begin again.
   Subscribe nothing;

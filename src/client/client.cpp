@@ -4,7 +4,6 @@
 #include <atomic>
 #include <map>
 #include <mutex>
-#include <random>
 #include <thread>
 #include <unordered_set>
 
@@ -18,6 +17,7 @@
 #include "client/internal_calls.hpp"
 #include "client/issuer_rights.hpp"
 #include "client/lease_keeper.hpp"
+#include "client/pipeline.hpp"
 #include "client/protocol.hpp"
 #include "client/query_parts.hpp"
 #include "client/record.hpp"
@@ -26,6 +26,7 @@
 #include "client/route.hpp"
 #include "client/token_text.hpp"
 #include "client/until_known.hpp"
+#include "commands/lease_calls.hpp"
 #include "files/file.hpp"
 #include "flotilla/client.hpp"
 #include "flotilla/detail/cause.hpp"
@@ -72,10 +73,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   using Done = Completion;
 
   ClientImpl(ClientOptions options, std::shared_ptr<net::SecretFile> secrets)
-      : options_(std::move(options)), secrets_(std::move(secrets)), calls_port_(options_, secrets_) {
-    std::random_device device;
-    name_ = fmt::format("{:08x}{:08x}", device(), device());
-  }
+      : options_(std::move(options)), secrets_(std::move(secrets)), calls_port_(options_, secrets_) {}
 
   void start() {
     link_ = client::Route::open(
@@ -107,6 +105,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
       const std::lock_guard lock(mutex_);
       closed_ = true;
       calls.swap(calls_);
+      pipeline_ = {};
       errands.swap(errands_);
     }
     for (auto& [id, call] : calls) end(call, fail(Error(Errc::shutting_down, "the client was closed")), false);
@@ -118,43 +117,27 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   void command(std::string_view name, std::span<const std::string_view> args, Done done, CallOptions call) {
     if (!call.caller.name().empty()) return done(fail(foreign_caller()));
     const milliseconds timeout = call.timeout.value_or(options_.timeout);
-    std::uint64_t memory = static_cast<std::uint64_t>(call.request_memory.value_or(milliseconds(0)).count());
+    const auto memory = static_cast<std::uint64_t>(call.request_memory.value_or(milliseconds(0)).count());
     const auto lifetime =
         static_cast<std::uint64_t>((std::clamp(timeout, milliseconds(0), longest) + request_memory_beyond).count());
-    if (call.request_id.empty()) {
-      call.request_id = fmt::format("{}-{}", name_, ++last_name_);
-      memory = lifetime;
-    }
     std::string body;
     Encoder out(body);
-    out.bytes(call.request_id).u64(memory).bytes(name).u32(static_cast<std::uint32_t>(args.size()));
+    out.u64(memory).bytes(name).u32(static_cast<std::uint32_t>(args.size()));
     for (const std::string_view arg : args) out.bytes(arg);
-    ask(Ask::command, std::move(body), std::move(done), timeout, std::move(call.signature), lifetime * 1000);
+    // A renewal may run twice, and must not wait for other commands.
+    add({.kind = Ask::command,
+         .body = std::move(body),
+         .done = std::move(done),
+         .signature = std::move(call.signature),
+         .request_id = std::move(call.request_id),
+         .has_turn = name != renew_leases_command,
+         .lifetime = lifetime * 1000},
+        timeout);
   }
 
-  /// `body`: what follows the head of the request. `lifetime`: see Call.
-  void ask(Ask kind, std::string body, Done done, milliseconds timeout, SharedSignature signature = {},
-           std::uint64_t lifetime = 0) {
-    if (forked()) return done(fail(Error(Errc::forked)));
-    timeout = std::clamp(timeout, milliseconds(0), longest);
-    Call call{kind, std::move(body), std::move(done), Clock::now() + timeout, std::move(signature), lifetime};
-    std::uint64_t id = 0;
-    bool first = false;
-    {
-      const std::lock_guard lock(mutex_);
-      if (!closed_) {
-        id = ++last_id_;
-        calls_.emplace(id, std::move(call));
-        first = !std::exchange(ticking_, true);
-      }
-    }
-    if (id == 0) return call.done(fail(Error(Errc::shutting_down, "the client was closed")));
-    if (first)
-      calls_port_.every(tick_interval, [weak = weak_from_this()] {
-        const auto self = weak.lock();
-        return self && self->tick();
-      });
-    send(id);
+  /// `body`: what follows the head of the request.
+  void ask(Ask kind, std::string body, Done done, milliseconds timeout, SharedSignature signature = {}) {
+    add({.kind = kind, .body = std::move(body), .done = std::move(done), .signature = std::move(signature)}, timeout);
   }
 
   Result<Bytes> ask_and_wait(Ask kind, std::string body, milliseconds timeout, SharedSignature signature = {}) {
@@ -202,10 +185,12 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     Ask kind;
     std::string body;
     Done done;
-    Clock::time_point deadline;
+    Clock::time_point deadline = {};
     SharedSignature signature;
+    std::string request_id = {};  ///< that the caller has given to a command
+    bool has_turn = false;        ///< it is in the pipeline
     /// A paused member may forward its copy of a command after the cluster has forgotten the request id. To prevent a
-    /// second run, all copies expire at the log time `until`, which is `lifetime` microseconds after the first send.
+    /// second run, all copies with such an id expire at the log time `until`, which is `lifetime` microseconds after the first send.
     std::uint64_t lifetime = 0;
     std::uint64_t until = 0;
     std::optional<Clock::time_point> deferred = {};  ///< see renew() and defer()
@@ -215,8 +200,52 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     std::uint64_t connection = 0;                    ///< on which it was sent last
   };
 
-  /// Sends a call if a member answers. Otherwise, send_all() does it later.
-  void send(std::uint64_t id) {
+  void add(Call call, milliseconds timeout) {
+    if (forked()) return call.done(fail(Error(Errc::forked)));
+    call.deadline = Clock::now() + std::clamp(timeout, milliseconds(0), longest);
+    const bool has_turn = call.has_turn;
+    std::unique_lock lock(mutex_);
+    if (closed_) {
+      lock.unlock();
+      return call.done(fail(Error(Errc::shutting_down, "the client was closed")));
+    }
+    const std::uint64_t id = ++last_id_;
+    if (has_turn) pipeline_.add(id, call.lifetime);
+    calls_.emplace_hint(calls_.end(), id, std::move(call));
+    const bool is_first = !std::exchange(ticking_, true);
+    lock.unlock();
+    if (is_first)
+      calls_port_.every(tick_interval, [weak = weak_from_this()] {
+        const auto self = weak.lock();
+        return self && self->tick();
+      });
+    has_turn ? send_commands() : send(id);
+  }
+
+  /// Only one thread does this at a time, so that the commands leave in their order. It also sends those that others add meanwhile.
+  void send_commands() {
+    const std::uint64_t log_time = link_->log_time();
+    std::unique_lock lock(mutex_);
+    if (is_sending_ || paused_at_ || log_time == 0) return;
+    is_sending_ = true;
+    while (const auto next = connected_ && !paused_at_ ? pipeline_.take(log_time) : std::nullopt) {
+      const std::uint64_t connection = connections_;
+      lock.unlock();
+      try {
+        send(next->id, &next->turn, connection);
+      } catch (...) {
+        lock.lock();
+        is_sending_ = false;
+        pipeline_.repeat(next->id);
+        throw;
+      }
+      lock.lock();
+    }
+    is_sending_ = false;
+  }
+
+  /// Sends a call if a member answers. Otherwise, send_all() does it later. A `turn` is valid only for its `connection`.
+  void send(std::uint64_t id, const state::ClientTurn* turn = nullptr, std::uint64_t connection = 0) {
     client::RequestHead head{.id = id};
     const std::uint64_t bytes_max = link_->request_bytes_max();
     const std::uint64_t log_time = link_->log_time();
@@ -225,16 +254,17 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     {
       const std::lock_guard lock(mutex_);
       const auto found = calls_.find(id);
-      if (found == calls_.end() || !connected_ || found->second.connection == connections_) return;
+      if (found == calls_.end() || !connected_) return;
       Call& call = found->second;
-      if (call.sent == 0 && call.lifetime != 0 && log_time != 0) call.until = log_time + call.lifetime;
+      if (turn != nullptr ? connection != connections_ : call.connection == connections_) return;
+      if (call.sent == 0 && !call.request_id.empty() && log_time != 0) call.until = log_time + call.lifetime;
       call.connection = connections_;
       ++call.sent;
       const auto left = std::chrono::duration_cast<milliseconds>(call.deadline - Clock::now()).count();
       head.timeout = static_cast<std::uint32_t>(std::clamp<std::int64_t>(left, 0, UINT32_MAX - 1));
       kind = call.kind;
-      constexpr std::size_t head_bytes = 8 + 4 + 1;
-      body.reserve(head_bytes + call.body.size() + sizeof call.until);
+      constexpr std::size_t usual_head_bytes = 128;
+      body.reserve(usual_head_bytes + call.body.size());
       if (const SharedSignature& signature = call.signature) {
         // Only an answer proves that the member has the text, because threads may send their calls in another order.
         call.has_sent_text = !known_signatures_.contains(signature->hash);
@@ -242,6 +272,8 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
                                      std::exchange(kind, Ask::with_signature)},
                body);
       }
+      if (call.kind == Ask::command)
+        Encoder(body).bytes(turn != nullptr ? state::request_id_of(*turn, call.request_id) : call.request_id);
       body += call.body;
       if (call.until != 0) Encoder(body).u64(call.until);
     }
@@ -262,23 +294,58 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
       connected_ = true;
       ++connections_;
       known_signatures_.clear();
-      for (const auto& [id, call] : calls_) ids.push_back(id);
+      pipeline_.restart();
+      paused_at_.reset();
+      for (const auto& [id, call] : calls_) {
+        if (!call.has_turn) ids.push_back(id);
+      }
     }
+    send_commands();
     for (const std::uint64_t id : ids) send(id);
   }
 
   void receive(const net::ReceivedFrame& frame) {
+    take_answer(frame);
+    send_commands();
+  }
+
+  void take_answer(const net::ReceivedFrame& frame) {
     Decoder in(frame.body.view());
     const std::uint64_t id = in.u64();
     const ErrorHead head = decode_error_head(in);
     if (!in.ok()) return;
     if (head.code == Errc{}) return finish(id, Bytes(in.rest()), true);
     Error error = head.with(in.rest());
+    if (error == Errc::command_failed && give_new_turn(id, error)) return;
     if (error == Errc::timeout && renew(id)) return;
     if (error == Errc::overloaded && defer(id)) return;
     if (can_repeat(id, error)) return link_->leave(client::reason_to_leave(error));  // send_all() repeats it
     if (error == Errc::shutting_down) error = Error(Errc::no_leader, "the member is closing");
     finish(id, fail(std::move(error)), true);
+  }
+
+  /// Handles the refusals of a session. Returns false if the call ends with `error`, which this may change.
+  bool give_new_turn(std::uint64_t id, Error& error) {
+    const auto expires = state::expiry_after_session_ended(error);
+    if (!expires && !state::is_out_of_turn(error)) return false;
+    const std::lock_guard lock(mutex_);
+    const auto found = calls_.find(id);
+    if (found == calls_.end()) return true;
+    Call& call = found->second;
+    if (expires && call.sent > 1 && call.request_id.empty()) {
+      error = Error(Errc::timeout, "the cluster has forgotten the session of this client");
+      return false;
+    }
+    --call.sent;
+    expires ? pipeline_.move_to_new_session(id, *expires) : pipeline_.repeat(id);
+    return true;
+  }
+
+  /// Requires: mutex_.
+  void send_after_greeting(std::uint64_t id, Call& call) {
+    call.connection = 0;
+    (call.has_turn ? paused_at_ : call.deferred) = Clock::now();
+    pipeline_.repeat(id);
   }
 
   /// If the only copy of a command has expired early, the estimate of the log's time was wrong. tick() then sends the
@@ -290,8 +357,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     Call& call = found->second;
     if (call.until == 0 || call.sent != 1 || Clock::now() + answer_time >= call.deadline) return false;
     call.sent = 0;
-    call.connection = 0;
-    call.deferred = Clock::now();
+    send_after_greeting(id, call);
     return true;
   }
 
@@ -304,8 +370,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     Call& call = found->second;
     if (call.kind != Ask::command || call.sent < 2 || Clock::now() + deferral_time >= call.deadline) return false;
     --call.sent;
-    call.connection = 0;
-    call.deferred = Clock::now();
+    send_after_greeting(id, call);
     return true;
   }
 
@@ -332,6 +397,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     if (found == calls_.end()) return;
     Call call = std::move(found->second);
     calls_.erase(found);
+    pipeline_.remove(id);
     if (result && call.has_sent_text && call.connection == connections_) known_signatures_.insert(call.signature->hash);
     if (result && call.kind == Ask::command && result->size() >= sizeof(std::uint64_t)) {
       const std::size_t size = result->size() - sizeof(std::uint64_t);
@@ -388,6 +454,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     {
       const std::lock_guard lock(mutex_);
       calls.swap(calls_);
+      pipeline_ = {};
     }
     for (auto& [id, call] : calls) end(call, fail(why), false);
   }
@@ -409,6 +476,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     {
       const std::lock_guard lock(mutex_);
       ticking_ = !calls_.empty() && !closed_;
+      if (paused_at_ && (*paused_at_ < greeted || !ticking_)) paused_at_.reset();
       if (!ticking_) return false;
       for (const auto& [id, call] : calls_) {
         if (now > call.deadline + (call.sent > 0 ? answer_time : milliseconds(0))) late.push_back(id);
@@ -422,6 +490,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
              false);
     }
     for (const std::uint64_t id : renewed) send(id);
+    send_commands();
     link_->tick(now);
     return true;
   }
@@ -443,14 +512,15 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   const ClientOptions options_;
   const std::shared_ptr<client::IssuerRights> issuer_rights_ = std::make_shared<client::IssuerRights>();
   const std::shared_ptr<net::SecretFile> secrets_;
-  std::string name_;  ///< the beginning of the names that this client gives to requests
-  std::atomic<std::uint64_t> last_name_ = 0;
   Connector calls_port_;
   std::optional<Connector> errands_port_;
   std::shared_ptr<client::Route> link_;
 
   std::mutex mutex_;
   std::map<std::uint64_t, Call> calls_;
+  client::Pipeline pipeline_;
+  std::optional<Clock::time_point> paused_at_;  ///< the pipeline waits for a later greeting
+  bool is_sending_ = false;                     ///< see send_commands()
   std::vector<std::shared_ptr<Errand>> errands_;
   std::unordered_set<std::uint64_t> known_signatures_;  ///< whose texts the member has got on this connection
   std::uint64_t last_id_ = 0;

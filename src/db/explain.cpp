@@ -32,8 +32,14 @@ CommandEffect::Run why_not(const state::CommandPayload& payload, std::uint64_t t
   const bool is_late = !result && result.error() == Errc::timeout && payload.request.is_late_at(time);
   const auto has_cause = [&](detail::Cause cause) { return !result && detail::cause_of(result.error()).has(cause); };
   const bool is_skipped = has_cause(detail::Cause::skipped_entry) || has_cause(detail::Cause::dispute);
-  const bool refused = dropped || is_late || is_skipped || (!result && result.error() == Errc::session_full);
-  return refused || payload.request.id.empty() ? CommandEffect::Run::refused : CommandEffect::Run::repeated_request;
+  const bool is_held_back = !result && payload.request.turn &&
+                            (state::is_out_of_turn(result.error()) || result.error() == Errc::timeout ||
+                             state::expiry_after_session_ended(result.error()));
+  const bool refused =
+      dropped || is_late || is_held_back || is_skipped || (!result && result.error() == Errc::session_full);
+  return refused || (payload.request.id.empty() && !payload.request.is_remembered())
+             ? CommandEffect::Run::refused
+             : CommandEffect::Run::repeated_request;
 }
 
 /// Runs the command of `entry` on the database as it was before.

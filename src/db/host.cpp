@@ -10,6 +10,7 @@
 #include "db/unsent_backup.hpp"
 #include "flotilla/model/function_json.hpp"
 #include "net/port/stream_gate.hpp"
+#include "state/values/client_call.hpp"
 
 namespace flotilla::detail {
 
@@ -82,6 +83,10 @@ void Host::count_request(std::string_view route, unsigned status, bool is_challe
   series.add(time);
   if (is_challenge) return CallStats::add_expected_failure(series);
   if (status >= first_error_status) stats.add_failure(series, std::to_string(status));
+}
+
+bool has_turn(std::string_view request_id) {
+  return state::RequestParts::of(request_id).turn.has_value();
 }
 
 void Host::log(LogLevel level, std::string_view line) const {

@@ -149,7 +149,9 @@ void Member::send(std::string_view name, std::span<const std::string_view> args,
   constexpr std::chrono::milliseconds longest = std::chrono::hours(24 * 365 * 10);
   const std::chrono::microseconds remembered = std::clamp<std::chrono::milliseconds>(
       call.request_memory.value_or(options_.request_memory), std::chrono::seconds(1), longest);
-  const state::RequestName request{call.request_id, static_cast<std::uint64_t>(remembered.count()), until};
+  const auto [turn, repeats, id] = state::RequestParts::of(call.request_id);
+  const state::RequestName request{id, static_cast<std::uint64_t>(remembered.count()), id.empty() ? 0 : until, turn,
+                                   repeats};
   std::vector<std::string> step;
   std::vector<std::string_view> step_views;
   if (is_schema_command(name)) {

@@ -100,7 +100,9 @@ class EtcdHolder:
 
     def turn(self):
         output = b''
-        while self.granted < min(LEASES, self.answered + 200) and self.windows[0] > 100:
+        # At full speed, the grants would hold up the renewals until leases expire.
+        allowed = min(LEASES, self.answered + 200, 3000 * (time.monotonic() - self.begun))
+        while self.granted < allowed and self.windows[0] > 100:
             self.granted += 1
             self.last_stream += 2
             grant = self.message(b'\x08\x0a\x10' + varint(self.granted))
@@ -163,7 +165,9 @@ def etcd_load(count):
         while holder.answered < LEASES:
             holder.turn()
         load = load_of(members, holder.run_for)
-        return load, ask('lease', 'list')[0]
+        if (outcome := ask('lease', 'list')[0]) != f'found {LEASES} leases':
+            sys.exit(f'etcd has lost leases: {outcome}')
+        return load, outcome
 
 
 def leases():

@@ -25,6 +25,7 @@ executable('typed_files', 'typed_files.cpp', link_with: rows_lib, dependencies: 
 subdir('cliffs')
 subdir('tpcc')
 subdir('domain')
+subdir('transfers')
 
 # Workers of compare.py, which run the same workloads on Flotilla and other databases.
 workload = static_library('workload', 'workload.cpp', dependencies: fmt_dep, kwargs: bench)

@@ -20,6 +20,7 @@
 #include <fmt/format.h>
 
 #include "client.hpp"
+#include "pipelined.hpp"
 
 using namespace std::chrono_literals;
 using namespace chaos;
@@ -72,6 +73,7 @@ int main(int count, char** words) {
   for (std::uint64_t one = 1; one <= std::stoull(words[4]); ++one) {
     clients.emplace_back([&world, seed, one] { Client(world, 1000 * seed + one).run(one % 6 == 0); });
   }
+  clients.emplace_back([&world, seed] { run_pipelined_client(world, seed); });
   Client reader(world, seed);
   std::thread judging([&] {
     while (!world.is_ending) {

@@ -10,7 +10,7 @@ foreach edit : ['0', '1', '2']
   chaos_members += executable('member' + edit, 'edit.cpp', cpp_args: '-DCHAOS_EDIT=' + edit, link_whole: chaos_member_lib,
     dependencies: flotilla_dep)
 endforeach
-chaos_clients = executable('clients', 'client.cpp', 'clients.cpp', dependencies: [checker_dep, flotilla_dep])
+chaos_clients = executable('clients', 'client.cpp', 'clients.cpp', 'pipelined.cpp', dependencies: [checker_dep, flotilla_dep])
 chaos_clock = shared_library('chaos_clock', 'clock.cpp')
 
 chaos_programs = [chaos_members, chaos_clients, chaos_clock, flotilla_program]

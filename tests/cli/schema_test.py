@@ -121,10 +121,11 @@ class Steps(SchemaCase):
         member.close()
         log = self.program.run('log', member.directory, '--command', '__schema')
         begun = re.search(r'(\d+) .* __schema: begin to build the index users.by_city, at the default pace', log)[1]
-        # The first entry that continues a step does no work. It measures what an empty entry costs.
-        piece = re.findall(rf'(\d+) .* __schema: continue the step of users that entry {begun} has begun', log)[1]
-        self.assertRegex(application('indexes').run('explain', member.directory, piece),
-                         r'(?s)step +continue the step of users.*"flotilla:sorting": put')
+        # Some entries of a step do no work. They measure what an empty entry costs, or wait for the next batch.
+        pieces = re.findall(rf'(\d+) .* __schema: continue the step of users that entry {begun} has begun', log)
+        work = r'(?s)step +continue the step of users.*"flotilla:sorting": put'
+        piece = next(one for one in pieces
+                     if re.search(work, application('indexes').run('explain', member.directory, one)))
         explained = self.program.attempt('explain', member.directory, begun)
         self.assertRegex(explained.stdout, 'step +begin to build the index users.by_city')
         self.assertIn('Use a program that has all commands', explained.stderr)

@@ -124,7 +124,7 @@ TEST_CASE("a client without calls keeps asking for the addresses of the members"
 TEST_CASE("all copies of a command expire at the same time, unless the only one has expired too early (P4)") {
   const auto call = [](FakeMember& member) {
     Client client = Client::open({.addresses = {member.address()}}).value();
-    return client.command("put", {"a", "b"}).get();
+    return client.command("put", {"a", "b"}, {.request_id = "mine"}).get();
   };
   FakeMember repeats({Reaction::disconnect});
   CHECK(call(repeats));
@@ -134,8 +134,8 @@ TEST_CASE("all copies of a command expire at the same time, unless the only one 
   CHECK(renews.hour_of_expiry() == 2);
   FakeMember burst({Reaction::expire, Reaction::expire});
   Client client = Client::open({.addresses = {burst.address()}}).value();
-  auto first = client.command("put", {"a", "b"});
-  CHECK(client.command("put", {"c", "d"}).get());
+  auto first = client.command("put", {"a", "b"}, {.request_id = "first"});
+  CHECK(client.command("put", {"c", "d"}, {.request_id = "second"}).get());
   CHECK(first.get());
   CHECK(burst.hour_of_expiry() > 1);
   FakeMember unknown({Reaction::disconnect, Reaction::expire});

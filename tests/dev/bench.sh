@@ -3,12 +3,15 @@
 #        ./dev bench NAME [ARGUMENT...]
 #
 # Without arguments, it measures all figures of the manual: the same work on Flotilla, etcd, Redis, dqlite and LMDB, and then the
-# benchmarks that the manual names. This takes about an hour. It installs these databases and starts them on this machine only.
+# benchmarks that the manual names. This takes about 90 minutes. It installs these databases and starts them on this machine only.
 # With flags, it runs only the first part. --quick takes 5 minutes, and `tests/bench/compare.py --help` lists the other flags.
 # docs/performance.md explains the results.
 #
 #   domain        Compare the default options with etcd, Redis, RocksDB and SQLite: remote puts, SET, random puts, TPC-C, request
 #                 ids, a ledger, and scans. This takes about 8 minutes. `./dev bench domain --help` lists further rows and flags.
+#   transfers     Compare transfers from C++, TypeScript, Python and plain HTTP with Tarantool, Valkey and PostgreSQL. It also
+#                 measures a scan in Python, backups and live updates. This takes about 25 minutes, and needs micromamba.
+#                 Flags: --rounds, --seconds (of a measurement), --only, --uniform, --directory.
 #   distance      Count the round trips of a call with three and five voters, 20 ms apart, and those of etcd. Argument: the
 #                 seconds per row.
 #   tpcc          Run the workload of examples/tpcc on SQLite, on hand-made indexes and on declared ones, for about three
@@ -41,6 +44,7 @@
 peer_packages=(etcd-server libdqlite-dev libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc python3 redis-server)
 domain_packages=(librocksdb-dev python3)
 queries_packages=(wrk)
+transfers_packages=(tarantool wrk)
 typed_files_packages=(sqlite3 time)
 
 cli=src/cli/flotilla
@@ -84,6 +88,16 @@ bench_background() {
     build release tests/bench/background && exec tests/bench/background.py build/release/tests/bench/background "$@"
 }
 
+bench_transfers() {
+  local peers=build/peers
+  [ -x $peers/bin/valkey-server ] || micromamba create --quiet --yes --prefix "$PWD/$peers" --override-channels \
+    --channel conda-forge postgresql python redis-py valkey-server </dev/null || die "this needs micromamba"
+  install_servers "${transfers_packages[@]}" && install_node_modules tests/bench/transfers &&
+    build release tests/bench/transfers/bank packaging/libflotilla-c.so.1 &&
+    PYTHONPATH=$PWD/lib/python FLOTILLA_LIBRARY=$PWD/build/release/packaging/libflotilla-c.so.1 exec python3 -B \
+      tests/bench/transfers/race.py --bank build/release/tests/bench/transfers/bank --peers "$PWD/$peers/bin" "$@"
+}
+
 bench_accept() {
   local commit
   commit=$(git rev-parse "$(awk 'END { print $2 }' tests/release/commits.txt)")
@@ -100,7 +114,7 @@ bench_watchers() {
 # A benchmark that fails does not keep the others from running.
 bench_manual() {
   local words status=0
-  for words in '--rounds 3' 'domain --rows all' 'tpcc --rounds 5 --milliseconds 1000' \
+  for words in '--rounds 3' 'domain --rows all' transfers 'tpcc --rounds 5 --milliseconds 1000' \
     'tpcc --compare references --rounds 5 --milliseconds 1000' background cascade verification transactions cliffs sql 'sql --memory 600000' \
     'queries --rounds 5' browser import typed_files journal; do
     say "== bench $words"
@@ -114,7 +128,7 @@ install_missing "${library_packages[@]}"
 case ${1:-} in
   '') bench_manual ;;
   -*) build_peers && exec "${compare[@]}" "$@" ;;
-  accept | background | browser | domain | watchers) "bench_$1" "${@:2}" ;;
+  accept | background | browser | domain | transfers | watchers) "bench_$1" "${@:2}" ;;
   compile) exec tests/bench/compile_time.py "${@:2}" ;;
   footprint) build release packaging/libflotilla-c.so.1 && exec tests/install/footprint.py build/release ;;
   *)

@@ -17,12 +17,17 @@ using test::check;
 namespace {
 
 void check_message(std::string_view text) {
-  const auto request = http::parse_live_request(text);
-  check(!request || !http::parse_live_hello(text));
-  if (!request || request->kind == http::LiveRequest::Kind::stop) return;
-  const bool is_command = request->kind == http::LiveRequest::Kind::command;
-  check(is_command ? !request->once : request->request_id.empty());
-  check(encoding::JsonView::parse(request->body).has_value());
+  using Kind = http::LiveRequest::Kind;
+  bool is_list = false;
+  const auto requests = http::parse_live_requests(text, is_list);
+  if (!requests) return;
+  check(!http::parse_live_hello(text));
+  check(is_list ? !requests->empty() : requests->size() == 1);
+  for (const http::LiveRequest& request : *requests) {
+    const bool is_write = request.kind == Kind::command || request.kind == Kind::commit;
+    check(is_write ? !request.once : request.request_id.empty());
+    check(request.kind == Kind::stop || encoding::JsonView::parse(request.body).has_value());
+  }
 }
 
 void check_patch(std::string_view old, std::string_view wanted) {

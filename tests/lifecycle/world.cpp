@@ -192,16 +192,29 @@ void World::with_planned_crash(std::chrono::microseconds within, const std::func
 Result<Bytes> World::call(std::size_t member, std::string_view command, const std::vector<Bytes>& args,
                           CallOptions options) {
   const std::vector<std::string_view> views(args.begin(), args.end());
-  if (options.request_id.empty()) options.request_id = std::to_string(++requests_);
+  // Every other request is a call in the session of a client.
+  const std::uint64_t number = options.request_id.empty() ? ++requests_ : 0;
+  const bool is_in_session = number % 2 == 1;
+  if (number != 0) options.request_id = std::to_string(number);
   std::optional<Result<Bytes>> result;
   wait_until(fmt::format("the call of {} ends", command), [&] {
     result.reset();
+    if (is_in_session) options.request_id = state::request_id_of({{session_, number}, number, 0});
     with_planned_crash(3ms, [&] {
       const auto done = [&](Result<Bytes> outcome) { result = std::move(outcome); };
       cluster_->command(member, command, views, done, options);
       cluster_->run_until([&] { return result || !cluster_->is_running(member); });
     });
-    return result && (*result || result->error().outcome() != Outcome::unknown);
+    if (const auto expires = result && !*result ? state::expiry_after_session_ended(result->error()) : std::nullopt) {
+      count("sessions of clients");
+      session_ = state::ClientSessionId::random(*expires);
+      std::ranges::fill(std::span(session_.bytes).subspan(5),
+                        static_cast<unsigned char>(number));  // a seed must repeat
+      return false;
+    }
+    const bool is_known = result && (*result || result->error().outcome() != Outcome::unknown);
+    if (!is_known && is_in_session) count("calls of a session repeated");
+    return is_known;
   });
   read(member);
   if (!*result) say(fmt::format("  {}: {}", to_string(result->error().errc()), result->error().message()));

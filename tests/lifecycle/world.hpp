@@ -17,6 +17,7 @@
 #include "base/random.hpp"
 #include "flotilla/testing.hpp"
 #include "lifecycle/feature.hpp"
+#include "state/values/client_call.hpp"
 
 namespace flotilla::lifecycle {
 
@@ -115,6 +116,7 @@ class World {
   std::map<Index, std::uint64_t> digests_;
   Index newest_;
   std::uint64_t requests_ = 0;
+  flotilla::state::ClientSessionId session_;  ///< the first one has long expired
   bool is_crash_planned_ = false;
   bool is_automatic_ = true;
   std::unique_ptr<testing::Cluster> cluster_;

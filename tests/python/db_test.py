@@ -101,6 +101,39 @@ class DbTest(Case):
             self.assertEqual(list(table.items(low, high, reverse=reverse)), within)
             self.assertEqual(list(table.prefix(low, reverse=reverse)), [pair for pair in pairs if pair[0].startswith(low)])
 
+    def test_a_loop_sees_the_writes_that_its_command_makes_ahead_of_it(self):
+        def walk(table, keys):
+            for key in keys:
+                yield key
+                if int(key[:3]) % 50 == 40 and len(key) == 3:
+                    for distance in -3, 0, 2:
+                        table.remove(b"%03d" % (int(key) + distance))
+                        table.put(b"%03dx" % (int(key) + distance), b"")
+
+        class Model(set):
+            remove = set.discard
+
+            def put(self, key, _):
+                self.add(key)
+
+            def keys(self, reverse):
+                key = max(self) if reverse else min(self)
+                while key:
+                    yield key
+                    key = (max if reverse else min)((one for one in self if one != key and (one < key) == reverse), default=None)
+
+        @self.commands.add
+        def edit(txn, name):
+            table, model, reverse = txn.table(name), Model(b"%03d" % number for number in range(300)), name == b"reverse"
+            for key in model:
+                table.put(key, b"")
+            seen = walk(table, (key for key, _ in table.items(reverse=reverse)))
+            self.assertEqual(list(seen), list(walk(model, model.keys(reverse))))
+
+        db = self.open()
+        for name in "forward", "reverse":
+            db.command("edit", name)
+
     def test_a_command_removes_pairs_keys_and_everything(self):
         @self.commands.add
         def edit(txn):

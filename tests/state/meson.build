@@ -1,6 +1,6 @@
 state_tests = executable('test_state', 'values/payload_test.cpp', 'rows/requests_test.cpp', 'rows/request_index_test.cpp', 'earlier/rules_test.cpp', 'txn/txn_test.cpp', 'rows/sessions_test.cpp', 'store_test.cpp', 'apply/batch_test.cpp', 'apply/digest_test.cpp', 'apply/pending_test.cpp',
   'checkpoints/checkpoint_test.cpp', 'txn/ended_test.cpp', 'txn/environment_test.cpp', 'apply/observed_commands_test.cpp', 'copies/snapshot_test.cpp', 'checkpoints/crash_test.cpp',
-  'rows/timers_test.cpp', 'checkpoints/install_test.cpp', 'store_format_test.cpp',
+  'rows/timers_test.cpp', 'rows/client_sessions_test.cpp', 'checkpoints/install_test.cpp', 'store_format_test.cpp',
   dependencies: [schema_dep, files_testing_dep, test_dep])
 test('state', beside, args: [state_tests, sanitized ? '1' : '3'],
   suite: ['unit', 'threads', 'main', 'asan'], timeout: 120)

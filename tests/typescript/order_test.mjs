@@ -100,21 +100,39 @@ testAllWays('calls keep their order while their sign-in ends again and again', a
 });
 
 for (const how of ['aborted', 'late']) {
-  testWays(['socket', 'http'], `a call that is ${how} and stuck in the network is not overtaken`, async (context, title) => {
+  testWays(['socket', 'http'], `a call that is ${how} and stuck in the network never runs after a later one, unless it is repeated`, async (context, title) => {
     const link = await linkTo(context, members[0]);
     const client = connect(context, [link, members[1]], tokens.web);
     await client.call('open_lot', { title, price: 0 });
     link.hold();
     const controller = new AbortController();
     const stuck = client.call('open_lot', { title, price: 1 }, how === 'late' ? { timeoutMs: 1 } : { signal: controller.signal });
-    const ended = assert.rejects(stuck, OutcomeUnknown);
+    const ended = stuck.then(assert.fail, (error) => error);
     if (how === 'aborted') await patiently(() => assert.ok(link.holdsAnything));
     controller.abort();
-    await Promise.all([ended, client.call('open_lot', { title, price: 2 })]);
+    const [unknown] = await Promise.all([ended, client.call('open_lot', { title, price: 2 })]);
+    assert.ok(unknown instanceof OutcomeUnknown);
     await link.release();
-    assert.deepEqual(await pricesOf(title), [0, 1, 2]);
+    assert.deepEqual(await pricesOf(title), [0, 2]);
+    const repeat = (by) => by.call('open_lot', { title, price: 1 }, { requestId: unknown.requestId });
+    assert.equal(await repeat(connect(context, members, tokens.web)), await repeat(client));
+    assert.deepEqual(await pricesOf(title), [0, 2, 1]);
+    // Another caller has sessions of its own.
+    await repeat(connect(context, members, tokens.member));
+    assert.deepEqual(await pricesOf(title), [0, 2, 1, 1]);
   });
 }
+
+testWays(['socket', 'http'], 'a client whose clock is wrong by days still calls once and in order', async (context, title) => {
+  const now = Date.now;
+  let price = 0;
+  for (const days of [-3, 400]) {
+    context.mock.method(Date, 'now', () => now() + days * 86_400_000);
+    const client = connect(context, members, tokens.web);
+    await Promise.all(upTo(20).map(() => client.call('open_lot', { title, price: price++ })));
+  }
+  assert.deepEqual(await pricesOf(title), upTo(40));
+});
 
 testAllWays('a call that is aborted before it is sent has no effect', async (context, title) => {
   const client = connect(context, members, tokens.web);

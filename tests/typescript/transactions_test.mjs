@@ -144,6 +144,9 @@ test('a member without the routes is skipped, and a lost answer is reported with
   assert.ok(unknown instanceof OutcomeUnknown);
   assert.equal(await client.transact(pay, { requestId: unknown.requestId, name: 'pay', args: [] }), 70n);
   assert.equal(await centsOf(client, 'l'), 70n);
+  const unnamed = await connect(context, [lossy], undefined, 3000).transact(pay).catch((error) => error);
+  assert.equal(await client.transact(pay, { requestId: unnamed.requestId }), 40n);
+  assert.equal(await centsOf(client, 'l'), 40n);
 });
 
 test('only a request id needs a result that can be kept, and a repeated call gets its types', async (context) => {

@@ -104,6 +104,8 @@ model::Caller through_application(const model::Caller& caller);
 const model::Caller& visitor_caller();
 /// Returns a random text by which an operator can find an end user's error in the log.
 std::string new_error_id();
+/// Whether the request id says when its call may run. Such calls can be in flight together.
+bool has_turn(std::string_view request_id);
 /// How many commands the calling thread has passed to any DB.
 std::uint64_t commands_of_this_thread();
 

@@ -13,24 +13,32 @@
 
 namespace flotilla::http {
 
-model::Function command_named(const DB& db, const std::string& name) {
-  const auto found = std::ranges::lower_bound(db.commands(), name, {}, &CommandInfo::name);
-  return found == db.commands().end() || found->name != name ? model::Function{name} : model::Function::of(*found);
+std::vector<SharedFunction> commands_of(const DB& db) {
+  std::vector<SharedFunction> all;
+  for (const CommandInfo& command : db.commands())
+    all.push_back(std::make_shared<const model::Function>(model::Function::of(command)));
+  return all;
 }
 
-Result<Call> call_from_json(const Exchange& exchange, const model::Caller& caller, model::Function& function,
+SharedFunction command_named(const Exchange& exchange, const std::string& name) {
+  const auto found = std::ranges::lower_bound(exchange.commands, name, {}, &model::Function::name);
+  if (found != exchange.commands.end() && (*found)->name == name) return *found;
+  return std::make_shared<const model::Function>(model::Function{name});
+}
+
+Result<Call> call_from_json(const Exchange& exchange, const model::Caller& caller, SharedFunction& function,
                             std::string_view body, std::string_view signature) {
-  auto arguments = detail::Host(exchange.db).command_from_json(function, body, signature);
+  auto arguments = detail::Host(exchange.db).command_from_json(*function, body, signature);
   if (arguments) {
-    Call call(function.name);
+    Call call(function->name);
     call.args = std::move(arguments->args);
     call.options.signature = std::move(arguments->signature);
-    if (arguments->shown) function = *arguments->shown;
+    if (arguments->shown) function = arguments->shown;
     return call;
   }
-  if (!function.is_typed || caller.name().empty()) return fail(arguments.error());
+  if (!function->is_typed || caller.name().empty()) return fail(arguments.error());
   // The error describes the parameters, which are not for a token that may not call the command.
-  const auto allowed = read_as(exchange.db, caller, {model::Permission::Kind::command, function.name});
+  const auto allowed = read_as(exchange.db, caller, {model::Permission::Kind::command, function->name});
   return fail(allowed ? arguments.error() : allowed.error());
 }
 
@@ -58,14 +66,14 @@ asio::awaitable<void> answer_commands(Exchange& exchange) {
   const std::string& name = exchange.target.second;
   if (name.empty()) co_return co_await answer_openapi(exchange);
   if (const auto wrong = exchange.check_parameters("signature, with_type")) co_return co_await exchange.send(*wrong);
-  model::Function function = command_named(exchange.db, name);
+  SharedFunction function = command_named(exchange, name);
   auto call =
       call_from_json(exchange, exchange.caller, function, exchange.request.body(), signature_in(exchange.target));
   if (!call) co_return co_await exchange.send(call.error());
   call->options.signature = std::exchange(call->options, call_options(exchange)).signature;
   const Result<Bytes> result = co_await async_command(exchange.db, std::move(*call), use_awaitable);
   if (!result) co_return co_await exchange.send(result.error());
-  Reply reply = command_reply(exchange, function, *result);
+  Reply reply = command_reply(exchange, *function, *result);
   co_await exchange.send(std::move(reply));
 }
 

@@ -1,6 +1,7 @@
 // The code that /commands/NAME and /live share.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -10,11 +11,14 @@
 
 namespace flotilla::http {
 
+using SharedFunction = std::shared_ptr<const model::Function>;
+
+std::vector<SharedFunction> commands_of(const DB& db);
 /// An unknown command has no types.
-model::Function command_named(const DB& db, const std::string& name);
+SharedFunction command_named(const Exchange& exchange, const std::string& name);
 
 /// Reads the arguments of a call by `caller` from their JSON. If the client gets its result in other types, `function` becomes those.
-Result<Call> call_from_json(const Exchange& exchange, const model::Caller& caller, model::Function& function,
+Result<Call> call_from_json(const Exchange& exchange, const model::Caller& caller, SharedFunction& function,
                             std::string_view body, std::string_view signature);
 
 /// Fails with already_applied if JSON cannot carry the result.

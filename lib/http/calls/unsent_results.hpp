@@ -23,6 +23,8 @@ inline std::string heartbeat_of(const Status& status) {
   return status.not_ready.empty() ? "{}" : R"({"stale":)" + json(status.not_ready) + "}";
 }
 
+class ResultText;
+
 /// Keeps only the newest result of each query, so a slow client skips some, and no handler waits for it. A handler must not own
 /// this object, because the timer must not outlive the thread of the connection. Thread: any, except for wait_until().
 class UnsentResults : public std::enable_shared_from_this<UnsentResults> {
@@ -31,6 +33,12 @@ class UnsentResults : public std::enable_shared_from_this<UnsentResults> {
     std::uint64_t query = 0;
     std::string text;
     bool is_last = false;  ///< no further message follows for this query
+    // A socket gets these in place of the text of a live result:
+    std::shared_ptr<const ResultText> result = {};
+    Index index = {};
+    std::size_t result_bytes = 0;
+
+    std::size_t bytes() const { return text.size() + result_bytes; }
   };
 
   explicit UnsentResults(AsioStream& client) : timer_(client.get_executor()), memory_(client.stream()) {}
@@ -42,7 +50,7 @@ class UnsentResults : public std::enable_shared_from_this<UnsentResults> {
     const auto found = find(message.query);
     Message& place = found == waiting_.end() ? waiting_.emplace_back() : *found;
     std::swap(place, message);
-    count(bytes_ + place.text.size() - message.text.size());
+    count(bytes_ + place.bytes() - message.bytes());
     memory_.is_expelled() ? end_locked() : wake_locked();
   }
   /// Removes the result that has waited longest, or that of one query.
@@ -52,7 +60,7 @@ class UnsentResults : public std::enable_shared_from_this<UnsentResults> {
     if (found == waiting_.end()) return std::nullopt;
     Message message = std::move(*found);
     waiting_.erase(found);
-    count(bytes_ - message.text.size());
+    count(bytes_ - message.bytes());
     return message;
   }
 
@@ -71,7 +79,7 @@ class UnsentResults : public std::enable_shared_from_this<UnsentResults> {
   asio::awaitable<void> wait_until(std::chrono::steady_clock::time_point time) {
     {
       const std::lock_guard lock(mutex_);
-      if (!waiting_.empty() || has_ended_) co_return;
+      if (std::exchange(is_woken_, false) || !waiting_.empty() || has_ended_) co_return;
       may_sleep_ = true;
     }
     timer_.expires_at(time);
@@ -81,6 +89,7 @@ class UnsentResults : public std::enable_shared_from_this<UnsentResults> {
   }
   void wake() {
     const std::lock_guard lock(mutex_);
+    is_woken_ = !may_sleep_;
     wake_locked();
   }
 
@@ -106,6 +115,7 @@ class UnsentResults : public std::enable_shared_from_this<UnsentResults> {
   std::size_t bytes_ = 0;  ///< the size of the texts in waiting_
   detail::HeldMemory memory_;
   bool may_sleep_ = false;
+  bool is_woken_ = false;  ///< by another thread, before it began to sleep
   bool has_ended_ = false;
 };
 

@@ -147,7 +147,7 @@ std::optional<Error> Exchange::check_parameters(std::string_view known) const {
   if (auto wrong = reads() ? std::nullopt : check_write_headers(*this)) return wrong;
   for (const auto& [name, value] : target.query) {
     constexpr std::string_view truths[] = {"", "true", "false", "1", "0"};
-    if ((name == "reverse" || name == "watch" || name == "typed" || name == "with_type") &&
+    if ((name == "reverse" || name == "watch" || name == "typed" || name == "with_type" || name == "uncompressed") &&
         std::ranges::find(truths, value) == std::end(truths))
       return Error(Errc::invalid_argument,
                    fmt::format("the parameter `{}` must be `true` or `false`, in lowercase", name));

@@ -62,7 +62,8 @@ struct Exchange {
   const HttpOptions& options;
   const Listings& listings;
   Page& page;
-  const std::vector<model::Function>& queries;  ///< all of the program, sorted by name
+  const std::vector<model::Function>& queries;                          ///< all of the program, sorted by name
+  const std::vector<std::shared_ptr<const model::Function>>& commands;  ///< the same
   AsioStream& client;
   Watchdog& watchdog;
   detail::HeldMemory& unsent;

@@ -15,6 +15,9 @@
 
 namespace flotilla::http {
 
+/// Returns an index that includes all commands which this member has answered.
+Index applied_index(DB& db);
+
 /// Thread: any.
 class LiveMessages {
  public:
@@ -22,6 +25,8 @@ class LiveMessages {
 
   /// `is_last` says that the query ends with this message, which a denial also does.
   UnsentResults::Message answer(std::uint64_t id, const Result<JsonAnswer>& answer, bool is_last = false) const;
+  /// Answers a read or the commit of a transaction, given what run_transaction_step() has returned.
+  UnsentResults::Message step(std::uint64_t id, const Result<Bytes>& body, Index index) const;
   UnsentResults::Message failure(std::uint64_t id, const Error& why, bool is_last) const;
   /// Says why the socket is about to close.
   std::string cause(const Error& why) const;

@@ -1,7 +1,6 @@
 #include "http/socket/live_request.hpp"
 
 #include <algorithm>
-#include <map>
 #include <optional>
 
 #include <fmt/format.h>
@@ -18,24 +17,23 @@ using encoding::JsonView;
 /// The fields of a message that have not been understood yet.
 class UnreadFields {
  public:
-  explicit UnreadFields(JsonView message) {
-    if (!message.is_object()) return;
-    for (const auto& field : message.fields()) fields_.insert(field);
-  }
+  explicit UnreadFields(JsonView message) : fields_(message.is_object() ? message.fields() : JsonView::Fields()) {}
 
   /// Removes and returns the field, if it exists and `has_kind` accepts its type.
-  std::optional<JsonView> take(const std::string& name, bool (JsonView::*has_kind)() const = nullptr) {
-    const auto found = fields_.find(name);
+  std::optional<JsonView> take(std::string_view name, bool (JsonView::*has_kind)() const = nullptr) {
+    const auto found = find(name);
     if (found == fields_.end() || (has_kind != nullptr && !(found->second.*has_kind)())) return std::nullopt;
-    return fields_.extract(found).mapped();
+    const JsonView value = found->second;
+    fields_.erase(found);
+    return value;
   }
-  std::optional<std::uint64_t> take_number(const std::string& name) {
-    const auto found = fields_.find(name);
+  std::optional<std::uint64_t> take_number(std::string_view name) {
+    const auto found = find(name);
     const auto number = found == fields_.end() ? std::nullopt : parse_number(found->second.raw());
     if (number) fields_.erase(found);
     return number;
   }
-  bool take_flag(const std::string& name) {
+  bool take_flag(std::string_view name) {
     return take(name, &JsonView::is_boolean).value_or(JsonView()).raw() == "true";
   }
 
@@ -47,11 +45,14 @@ class UnreadFields {
   }
 
  private:
-  std::multimap<std::string, JsonView> fields_;
+  JsonView::Fields::iterator find(std::string_view name) {
+    return std::ranges::find(fields_, name, &JsonView::Fields::value_type::first);
+  }
+
+  JsonView::Fields fields_;
 };
 
-Result<void> read_command_fields(UnreadFields& fields, LiveRequest& request) {
-  request.wants_type = fields.take_flag("with_type");
+Result<void> read_request_id(UnreadFields& fields, LiveRequest& request) {
   const auto request_id = fields.take("request_id", &JsonView::is_string);
   if (!request_id) return {};
   request.request_id = request_id->string();
@@ -79,6 +80,47 @@ Result<void> read_query_fields(UnreadFields& fields, LiveRequest& request) {
   return {};
 }
 
+/// Reads a command, a query or a statement.
+Result<void> read_function_call(UnreadFields& fields, LiveRequest& request) {
+  const std::string_view args = fields.take("args").value_or(JsonView("[]")).raw();
+  const auto command = fields.take("command", &JsonView::is_string);
+  if (const auto name = command ? command : fields.take("query", &JsonView::is_string)) {
+    request.kind = command ? LiveRequest::Kind::command : LiveRequest::Kind::query;
+    request.name = name->string();
+    request.body = args;
+    request.wants_type = fields.take_flag("with_type");
+    if (const auto signature = fields.take("signature", &JsonView::is_string)) request.signature = signature->string();
+  } else if (const auto statement = fields.take("sql", &JsonView::is_string)) {
+    request.kind = LiveRequest::Kind::sql;
+    request.body = fmt::format(R"({{"sql":{},"args":{}}})", statement->raw(), args);
+  } else {
+    return fail(
+        Errc::invalid_argument,
+        R"(a message needs a text in `command`, `query` or `sql`, an object in `read` or `commit`, or "stop": true)");
+  }
+  return command ? read_request_id(fields, request) : read_query_fields(fields, request);
+}
+
+Result<void> read_live_request(JsonView object, LiveRequest& request) {
+  UnreadFields fields(object);
+  const auto id = fields.take_number("id");
+  if (!id) return fail(Errc::invalid_argument, "a message must be an object with an `id`, which is an integer from 0");
+  request.id = *id;
+  Result<void> read;
+  if (const auto rows = fields.take("read", &JsonView::is_object)) {
+    request.kind = LiveRequest::Kind::read;
+    request.body = rows->raw();
+    request.wants_type = fields.take_flag("with_type");
+  } else if (const auto commit = fields.take("commit", &JsonView::is_object)) {
+    request.kind = LiveRequest::Kind::commit;
+    request.body = commit->raw();
+    read = read_request_id(fields, request);
+  } else if (!fields.take_flag("stop")) {
+    read = read_function_call(fields, request);
+  }
+  return read ? fields.check_none_left() : read;
+}
+
 }  // namespace
 
 Result<LiveHello> parse_live_hello(std::string_view message) {
@@ -90,39 +132,16 @@ Result<LiveHello> parse_live_hello(std::string_view message) {
   return fail(Errc::invalid_argument, R"(the first message must be {"token": "TOKEN"}, and may have "protocol": 2)");
 }
 
-Result<LiveRequest> parse_live_request(std::string_view message) {
+Result<std::vector<LiveRequest>> parse_live_requests(std::string_view message, bool& is_list) {
   const Result<JsonView> parsed = JsonView::parse(message);
   if (!parsed) return fail(Errc::invalid_argument, "a message must be JSON: " + parsed.error().message());
-  UnreadFields fields(*parsed);
-  const auto id = fields.take_number("id");
-  if (!id) return fail(Errc::invalid_argument, "a message must be an object with an `id`, which is an integer from 0");
-  LiveRequest request;
-  request.id = *id;
-  if (!fields.take_flag("stop")) {
-    const std::string_view args = fields.take("args").value_or(JsonView("[]")).raw();
-    if (const auto command = fields.take("command", &JsonView::is_string)) {
-      request.kind = LiveRequest::Kind::command;
-      request.name = command->string();
-      request.body = args;
-    } else if (const auto name = fields.take("query", &JsonView::is_string)) {
-      request.kind = LiveRequest::Kind::query;
-      request.name = name->string();
-      request.body = args;
-      request.wants_type = fields.take_flag("with_type");
-    } else if (const auto statement = fields.take("sql", &JsonView::is_string)) {
-      request.kind = LiveRequest::Kind::sql;
-      request.body = fmt::format(R"({{"sql":{},"args":{}}})", statement->raw(), args);
-    } else {
-      return fail(Errc::invalid_argument, R"(a message needs a text in `command`, `query` or `sql`, or "stop": true)");
-    }
-    if (const auto signature = request.name.empty() ? std::nullopt : fields.take("signature", &JsonView::is_string))
-      request.signature = signature->string();
-    const Result<void> read = request.kind == LiveRequest::Kind::command ? read_command_fields(fields, request)
-                                                                         : read_query_fields(fields, request);
-    if (!read) return fail(read.error());
+  is_list = parsed->is_array() && (*parsed)[0].is_object();
+  std::vector<LiveRequest> requests;
+  JsonView::Items items(*parsed);
+  for (JsonView item = *parsed; is_list ? items.next(item) : requests.empty();) {
+    if (const auto read = read_live_request(item, requests.emplace_back()); !read) return fail(read.error());
   }
-  if (const Result<void> understood = fields.check_none_left(); !understood) return fail(understood.error());
-  return request;
+  return requests;
 }
 
 }  // namespace flotilla::http

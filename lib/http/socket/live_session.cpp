@@ -1,11 +1,13 @@
 // GET /live: calls, queries and live queries on one WebSocket. docs/http.md#the-websocket describes the messages.
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <memory>
 #include <new>
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "common/access.hpp"
 #include "flotilla/detail/access.hpp"
@@ -20,13 +22,14 @@
 #include "http/socket/live_messages.hpp"
 #include "http/socket/live_request.hpp"
 #include "http/socket/patches.hpp"
+#include "http/socket/shared_results.hpp"
 #include "http/socket/socket_calls.hpp"
 #include "http/socket/web_socket.hpp"
 
 namespace flotilla::http {
 namespace {
 
-/// A query or statement that runs once. It may outlive its socket.
+/// A query, a statement or the read of a transaction that runs once. It may outlive its socket.
 struct SingleQuery {
   std::uint64_t id = 0;
   model::Function function;
@@ -63,6 +66,15 @@ asio::awaitable<void> answer_single_query(DB& db, std::unique_ptr<SingleQuery> q
   }
 }
 
+asio::awaitable<void> answer_transaction_read(DB& db, std::unique_ptr<SingleQuery> read, TransactionStep step) {
+  try {
+    const Result<Bytes> body = co_await run_transaction_step(db, std::move(step));
+    if (!read->wanted.expired()) read->unsent->put(read->messages.step(read->id, body, applied_index(db)));
+  } catch (const std::bad_alloc&) {
+    read->unsent->end();
+  }
+}
+
 /// Serves one socket. A single coroutine alternates between reading a message and sending one. That gives backpressure:
 /// while a client does not read, none of its messages is read either.
 class LiveSession {
@@ -70,8 +82,8 @@ class LiveSession {
   explicit LiveSession(Exchange& exchange)
       : exchange_(exchange),
         unsent_(std::make_shared<UnsentResults>(exchange.client)),
-        socket_(exchange, [unsent = unsent_] { unsent->wake(); }),
-        calls_(exchange, unsent_),
+        socket_(exchange, !exchange.target.flag("uncompressed"), [unsent = unsent_] { unsent->wake(); }),
+        calls_(exchange, *unsent_),
         sent_(exchange.client.stream(), detail::client_memory_limit(exchange.db.streams()) / 4),
         memory_(exchange.client.stream()) {}
 
@@ -113,6 +125,8 @@ class LiveSession {
   static constexpr std::size_t queries_max = 256;
   static constexpr std::size_t token_bytes_max = 16U << 10;
   static constexpr std::size_t message_bytes_max = 64U << 10;
+  /// No further result joins a list of this size.
+  static constexpr std::size_t list_bytes = 8U << 10;
   static constexpr std::chrono::seconds token_wait_max{30};
   /// While a client waits for an answer, it takes a longer silence for a frozen member.
   static constexpr std::chrono::milliseconds busy_silence_max{200};
@@ -149,36 +163,72 @@ class LiveSession {
         [&db = exchange_.db, &token](auto done) { model::authenticate_token(db, token, done); }, use_awaitable);
   }
 
-  /// Handles at most one incoming message and sends at most one, or sleeps if there is nothing to do. An error closes
+  /// Begins the requests that have arrived, and sends the messages of one kind, or sleeps if there is nothing to do. An error closes
   /// the socket.
   asio::awaitable<Result<void>> step() {
     if (unsent_->has_ended()) co_return fail(lack_of_memory_);
-    if (calls_.has_answer()) {
-      // The database has checked the token for this call. It may be the very command that has ended the sign-in.
-      const Result<std::string> answer = calls_.take_answer(messages_);
-      if (!answer) co_return fail(answer.error());
-      co_await send(*answer);
-      calls_.finish();
+    // The database has checked the token for these calls. One may be the very command that has ended the sign-in.
+    Result<std::vector<std::string>> texts = calls_.take_answers(messages_);
+    if (!texts) co_return fail(texts.error());
+    if (const std::size_t count = texts->size(); count > 0) {
+      co_await send_all(*texts);
+      calls_.finish(count);
+      texts->clear();
+    }
+    if (ending_ && !calls_.is_busy()) co_return fail(*ending_);
+    if (Clock::now() >= heartbeat_time()) {
+      const Result<std::string> text = heartbeat();
+      if (!text) co_return fail(text.error());
+      // A heartbeat reveals nothing, so a call that is running still gets its answer after a revocation.
+      if (const Result<void> valid = calls_.is_busy() ? Result<void>() : check(any_permission); !valid) co_return valid;
+      co_await send(*text);
+      next_heartbeat_ = Clock::now() + heartbeat_interval(exchange_.options);
       co_return Result<void>();
     }
-    // A refusal is sent in the same step that reads its message, so refusals cannot pile up.
-    const bool is_heartbeat = Clock::now() >= heartbeat_time();
-    const std::optional<std::string> message =
-        is_heartbeat || calls_.is_busy() ? std::nullopt : socket_.receive(message_bytes_max);
-    Result<std::string> text = message ? handle_message(*message) : std::string();
-    if (text && text->empty()) text = is_heartbeat ? heartbeat() : next_result();
-    if (!text) co_return fail(text.error());
-    if (!text->empty()) {
-      // A heartbeat reveals nothing, so a call that is running still gets its answer after a revocation.
-      if (!is_heartbeat || !calls_.is_busy()) {
-        if (const Result<void> valid = check(any_permission); !valid) co_return valid;
-      }
-      co_await send(*text);
-      if (is_heartbeat) next_heartbeat_ = Clock::now() + heartbeat_interval(exchange_.options);
-    } else if (!message) {
+    const std::size_t begun_before = begun_;
+    if (const Result<void> served = ending_ ? Result<void>() : serve(*texts); !served) {
+      // The client learns more if the running calls get their answers first.
+      ending_ = served.error();
+      queries_.clear();
+    } else if (!texts->empty()) {
+      co_await send_all(*texts);
+    } else if (begun_ == begun_before) {
+      while (ending_ && unsent_->take()) continue;
       co_await unsent_->wait_until(heartbeat_time());
     }
     co_return Result<void>();
+  }
+
+  /// Adds the messages to send. A refusal is sent in the same step that begins its request, so refusals cannot pile up.
+  Result<void> serve(std::vector<std::string>& texts) {
+    if (const auto message =
+            requests_.empty() && calls_.has_room() ? socket_.receive(message_bytes_max) : std::nullopt) {
+      bool is_list = false;
+      auto requests = parse_live_requests(*message, is_list);
+      if (!requests) return fail(requests.error());
+      takes_lists_ = takes_lists_ || is_list;
+      requests_.insert(requests_.end(), std::move_iterator(requests->begin()), std::move_iterator(requests->end()));
+    }
+    const bool begins = !requests_.empty() && calls_.has_room();
+    // Over HTTP, too, a token that has ended is refused before its command reaches the log.
+    if (const Result<void> valid = begins ? check(any_permission) : Result<void>(); !valid) return valid;
+    for (; !requests_.empty() && calls_.has_room(); requests_.pop_front(), ++begun_) {
+      if (const Result<void> begun = handle(std::move(requests_.front()), texts); !begun) return begun;
+    }
+    for (std::size_t bytes = 0; bytes < list_bytes && (texts.empty() || takes_lists_);) {
+      std::optional<UnsentResults::Message> result = unsent_->take();
+      if (!result) break;
+      bytes += texts.emplace_back(text_of(std::move(*result))).size();
+    }
+    return texts.empty() ? Result<void>() : check(any_permission);
+  }
+
+  asio::awaitable<void> send_all(const std::vector<std::string>& texts) {
+    if (takes_lists_ && texts.size() > 1) {
+      const std::string list = fmt::format("[{}]", fmt::join(texts, ","));
+      co_return co_await send(list);
+    }
+    for (const std::string& text : texts) co_await send(text);
   }
 
   asio::awaitable<void> send(const std::string& text) {
@@ -208,32 +258,26 @@ class LiveSession {
     return heartbeat_of(status);
   }
 
-  /// Returns the result that has waited longest, or an empty text if none is waiting.
-  Result<std::string> next_result() {
-    std::optional<UnsentResults::Message> result = unsent_->take();
-    if (!result) return std::string();
-    if (result->is_last) stop(result->query);
-    if (result->is_last || !takes_parts_and_patches_) return std::move(result->text);
-    return sent_.shorten(result->query, std::move(result->text));
+  std::string text_of(UnsentResults::Message message) {
+    if (message.is_last) stop(message.query);
+    if (!message.result) return std::move(message.text);
+    // A patch refers to the text of a whole message, which the items of a list do not have.
+    return takes_parts_and_patches_ && !takes_lists_ ? sent_.shorten(message.query, message.result, message.index)
+                                                     : result_message(message.query, *message.result, message.index);
   }
 
-  /// Begins a call or a query, or stops a query. Returns the message to send if a query is refused, and otherwise an
-  /// empty text.
-  Result<std::string> handle_message(std::string_view message) {
-    const Result<LiveRequest> request = parse_live_request(message);
-    if (!request) return fail(request.error());
-    if (request->kind == LiveRequest::Kind::stop) {
-      stop(request->id);
-    } else if (queries_.contains(request->id)) {
-      return fail(Errc::invalid_argument, fmt::format("the id {} is in use. Stop its query first", request->id));
-    } else if (request->kind == LiveRequest::Kind::command) {
-      // Over HTTP, too, a token that has ended is refused before its command reaches the log.
-      if (const Result<void> valid = check({model::Permission::Kind::nothing}); !valid) return fail(valid.error());
-      calls_.begin(*request, caller_);
-    } else if (const Result<void> begun = begin(*request); !begun) {
-      return messages_.failure(request->id, begun.error(), true).text;
+  /// Begins a call or a query, or stops a query. If a query is refused, this adds the message that says so.
+  Result<void> handle(LiveRequest request, std::vector<std::string>& texts) {
+    if (request.kind == LiveRequest::Kind::stop) {
+      stop(request.id);
+    } else if (queries_.contains(request.id)) {
+      return fail(Errc::invalid_argument, fmt::format("the id {} is in use. Stop its query first", request.id));
+    } else if (request.kind == LiveRequest::Kind::command || request.kind == LiveRequest::Kind::commit) {
+      calls_.begin(std::move(request), caller_);
+    } else if (const Result<void> begun = begin(request); !begun) {
+      texts.push_back(messages_.failure(request.id, begun.error(), true).text);
     }
-    return std::string();
+    return {};
   }
 
   Result<void> begin(const LiveRequest& request) {
@@ -242,9 +286,20 @@ class LiveSession {
           Errc::invalid_argument,
           fmt::format("a socket carries at most {} queries at a time. Stop one, or open another socket", queries_max));
     }
+    const bool is_read = request.kind == LiveRequest::Kind::read;
+    if ((is_read || request.once) && single_queries() >= queries_max)
+      return fail(Errc::overloaded, "too many queries that this socket has stopped are still waiting");
+    if (is_read) {
+      TransactionStep step{.body = request.body, .options = {.caller = caller_}, .wants_type = request.wants_type};
+      asio::co_spawn(exchange_.client.get_executor(),
+                     answer_transaction_read(exchange_.db, keep_single(request), std::move(step)), asio::detached);
+      return {};
+    }
     Result<QueryRequest> wanted = query_request_of(request);
     if (!wanted) return fail(wanted.error());
+    wanted->wants_type = request.wants_type;
     if (request.once) return begin_single(request, std::move(*wanted));
+    const auto shared = SharedResults::of(exchange_.db, caller_, *wanted, request.signature);
     // A linearizable query sees every index that this cluster has ever sent, so `at_least` is only checked, not
     // awaited. A wait for it would outlast a stopped query, so one client could use up the member's limit of waiting
     // reads.
@@ -252,12 +307,13 @@ class LiveSession {
         .consistency = Consistency::linearizable, .caller = caller_, .signature = wanted->options.signature};
     Result<model::LiveQuery> live = exchange_.db.live_query(
         wanted->function->name, std::move(wanted->args),
-        [to = unsent_.get(), id = request.id, at_least = request.at_least, function = wanted->function,
-         wants_type = request.wants_type, messages = messages_](const Result<model::Answer<>>& answer) {
+        [to = unsent_.get(), id = request.id, at_least = request.at_least, shared,
+         messages = messages_](const Result<model::Answer<>>& answer) {
           try {
             if (answer && answer->index < at_least) return to->put(messages.failure(id, not_reached(at_least), true));
-            to->put(
-                messages.answer(id, answer ? answer_as_json(*function, *answer, wants_type) : fail(answer.error())));
+            const auto result = answer ? shared->convert(*answer) : fail(answer.error());
+            if (!result) return to->put(messages.answer(id, fail(result.error())));
+            to->put({.query = id, .result = *result, .index = answer->index, .result_bytes = (*result)->text().size()});
           } catch (const std::bad_alloc&) {
             to->end();
           }
@@ -269,19 +325,20 @@ class LiveSession {
   }
 
   Result<void> begin_single(const LiveRequest& request, QueryRequest wanted) {
-    if (single_queries() >= queries_max)
-      return fail(Errc::overloaded, "too many queries that this socket has stopped are still waiting");
     wanted.options.signature = std::exchange(wanted.options, *request.once).signature;
     wanted.options.caller = caller_;
-    wanted.wants_type = request.wants_type;
-    const std::shared_ptr<void> single = std::make_shared<char>();
-    keep(request, model::LiveQuery(), single);
-    const auto function = std::exchange(wanted.function, nullptr);
-    auto query = std::make_unique<SingleQuery>(
-        SingleQuery{request.id, *function, std::move(wanted), single, single_count_, messages_, unsent_});
+    auto query = keep_single(request);
+    query->function = *std::exchange(wanted.function, nullptr);
+    query->request = std::move(wanted);
     asio::co_spawn(exchange_.client.get_executor(), answer_single_query(exchange_.db, std::move(query)),
                    asio::detached);
     return {};
+  }
+
+  std::unique_ptr<SingleQuery> keep_single(const LiveRequest& request) {
+    const std::shared_ptr<void> single = std::make_shared<char>();
+    keep(request, model::LiveQuery(), single);
+    return std::make_unique<SingleQuery>(SingleQuery{request.id, {}, {}, single, single_count_, messages_, unsent_});
   }
 
   void keep(const LiveRequest& request, model::LiveQuery live, std::shared_ptr<void> single) {
@@ -329,6 +386,10 @@ class LiveSession {
   LiveMessages messages_{exchange_.db, model::Caller()};
   model::Caller caller_;
   bool takes_parts_and_patches_ = false;
+  bool takes_lists_ = false;          ///< the client has sent one
+  std::deque<LiveRequest> requests_;  ///< of the last message, that have not begun
+  std::size_t begun_ = 0;             ///< counts the requests
+  std::optional<Error> ending_;       ///< why the socket closes once its calls have their answers
   const std::shared_ptr<void> single_count_ = std::make_shared<char>();  ///< each SingleQuery has a copy
   StallDetector stall_detector_;
   Clock::time_point next_heartbeat_;
@@ -345,7 +406,7 @@ std::optional<Reply> refusal_of_socket(const Exchange& exchange) {
   };
   if (const auto objection = host_objection(exchange.request, exchange.options))
     return reply_with(objection->status, objection->why);
-  if (const auto wrong = exchange.check_parameters("")) return make_reply(*wrong);
+  if (const auto wrong = exchange.check_parameters("uncompressed")) return make_reply(*wrong);
   if (WebSocket::is_wanted(exchange.request)) return std::nullopt;
   Reply reply = reply_with(beast::status::upgrade_required,
                            "this path takes a WebSocket. A proxy must use HTTP/1.1, and pass on the headers `Upgrade` "

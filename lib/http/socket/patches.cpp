@@ -64,13 +64,17 @@ class UniqueBlocks {
   std::vector<std::size_t> slots_;
 };
 
-std::string patch_message(std::uint64_t id, const std::vector<PatchStep>& steps, std::string_view tail) {
-  std::string message = fmt::format(R"({{"id":{},"patch":[)", id);
+/// A patch refers to whole messages, which have their id before the text that the steps refer to.
+std::string patch_message(std::uint64_t id, const std::vector<PatchStep>& steps, Index index) {
+  const std::size_t head = fmt::formatted_size(R"({{"id":{},)", id);
+  std::string message = fmt::format(R"({{"id":{},"patch":[[0,{}],)", id, head);
   for (const PatchStep& step : steps) {
     if (!step.text.empty()) message.append(json(step.text)).append(",");
-    if (step.end > step.begin) fmt::format_to(std::back_inserter(message), "[{},{}],", step.begin, step.end);
+    if (step.end > step.begin)
+      fmt::format_to(std::back_inserter(message), "[{},{}],", head + step.begin, head + step.end);
   }
-  return message.append(json(tail)).append("]}");
+  fmt::format_to(std::back_inserter(message), R"(",\"index\":{}}}"]}})", index.value);
+  return message;
 }
 
 }  // namespace
@@ -118,34 +122,48 @@ std::vector<PatchStep> difference(std::string_view old, std::string_view wanted)
   return steps;
 }
 
-std::string SentResults::shorten(std::uint64_t id, std::string message) {
-  if (!message.starts_with(fmt::format(R"({{"id":{},"result":)", id))) return message;
-  // The index always changes, so it would hide that the results end alike.
-  const std::string_view text = std::string_view(message).substr(0, message.rfind(R"(,"index":)"));
-  std::string patch;
-  if (const auto old = texts_.find(id); old != texts_.end()) {
-    const std::vector<PatchStep> steps = difference(old->second, text);
-    std::size_t copied = 0;
-    for (const PatchStep& step : steps) copied += step.end - step.begin;
-    if (copied > text.size() / 2) patch = patch_message(id, steps, std::string_view(message).substr(text.size()));
-  }
-  remember(id, text);
-  return !patch.empty() && patch.size() < message.size() ? std::move(patch) : std::move(message);
+ResultText::~ResultText() {
+  if (is_remembered_) all_sent_result_bytes -= bytes();
 }
 
-void SentResults::remember(std::uint64_t id, std::string_view text) {
+std::shared_ptr<const std::vector<PatchStep>> ResultText::steps_from(
+    const std::shared_ptr<const ResultText>& old) const {
+  const std::lock_guard lock(mutex_);
+  if (compared_.lock() != old) {
+    steps_ = std::make_shared<const std::vector<PatchStep>>(difference(old->text(), text_));
+    compared_ = old;
+  }
+  return steps_;
+}
+
+std::string result_message(std::uint64_t id, const ResultText& result, Index index) {
+  return fmt::format(R"({{"id":{},{},"index":{}}})", id, result.text(), index.value);
+}
+
+std::string SentResults::shorten(std::uint64_t id, const std::shared_ptr<const ResultText>& result, Index index) {
+  std::string patch;
+  if (const auto old = texts_.find(id); old != texts_.end()) {
+    const auto steps = result->steps_from(old->second.result);
+    std::size_t copied = 0;
+    for (const PatchStep& step : *steps) copied += step.end - step.begin;
+    if (copied > result->text().size() / 2) patch = patch_message(id, *steps, index);
+  }
+  remember(id, result);
+  return !patch.empty() && patch.size() < result->text().size() ? patch : result_message(id, *result, index);
+}
+
+void SentResults::remember(std::uint64_t id, const std::shared_ptr<const ResultText>& result) {
   forget(id);
-  if (text.size() < patched_bytes_min || all_sent_result_bytes + text.size() > all_bytes_max_) return;
-  texts_.emplace(id, text);
-  all_sent_result_bytes += text.size();
-  memory_.set(bytes_ += text.size());
+  const bool fits = result->is_remembered_ || all_sent_result_bytes + result->bytes() <= all_bytes_max_;
+  if (result->text().size() < patched_bytes_min || !fits) return;
+  Sent& sent = texts_[id] = {result};
+  if (result->is_remembered_.exchange(true)) return;
+  all_sent_result_bytes += sent.charged_bytes = result->bytes();
+  memory_.set(bytes_ += sent.charged_bytes);
 }
 
 void SentResults::forget(std::uint64_t id) {
-  const auto old = texts_.extract(id);
-  if (!old) return;
-  all_sent_result_bytes -= old.mapped().size();
-  memory_.set(bytes_ -= old.mapped().size());
+  if (const auto old = texts_.extract(id)) memory_.set(bytes_ -= old.mapped().charged_bytes);
 }
 
 void SentResults::clear() {

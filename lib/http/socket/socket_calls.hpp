@@ -1,52 +1,60 @@
-// Runs the commands of one socket in their order.
+// Runs the commands and commits of one socket.
 //
-// The database may reorder calls that are in flight together, so a socket has one at a time, and reads nothing while
-// it runs. Invariant: a call begins only after the one before it has an answer that no repetition would change.
-// Any other failure closes the socket, because a later call would overtake the repetition.
+// A call whose request id has a turn runs at once, because its session keeps the order. The database may reorder other calls that
+// are in flight together. So the socket reads nothing while such a call runs, and closes if that ends with an error which a
+// repetition could change. A later call would otherwise overtake the repetition.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
+#include <vector>
 
+#include "http/calls/commands.hpp"
 #include "http/socket/live_messages.hpp"
 #include "http/socket/live_request.hpp"
+#include "http/tables/transactions.hpp"
 
 namespace flotilla::http {
 
 /// Thread: that of the connection.
 class SocketCalls {
  public:
-  /// `unsent` is woken when a call has ended.
-  SocketCalls(const Exchange& exchange, std::shared_ptr<UnsentResults> unsent)
-      : exchange_(exchange), unsent_(std::move(unsent)) {}
+  /// `unsent` is woken when a call has ended, and must outlive this object.
+  SocketCalls(const Exchange& exchange, UnsentResults& unsent);
+  SocketCalls(const SocketCalls&) = delete;
+  SocketCalls& operator=(const SocketCalls&) = delete;
+  ~SocketCalls();
 
-  /// Requires: !is_busy().
-  void begin(const LiveRequest& request, const model::Caller& caller);
+  /// Requires: has_room().
+  void begin(LiveRequest request, const model::Caller& caller);
+  bool has_room() const { return !is_exclusive_ && unanswered_ < unanswered_max; }
   /// Whether a call has begun, and its answer has not been sent.
-  bool is_busy() const { return running_ != nullptr; }
-  bool has_answer() const { return running_ && running_->result; }
-  /// Returns the message to send, or why the socket must close. Requires: has_answer().
-  Result<std::string> take_answer(const LiveMessages& messages);
-  /// Call this once the message has been sent. Until then, a failure of the socket leaves the outcome unknown.
-  void finish() { running_.reset(); }
+  bool is_busy() const { return unanswered_ > 0; }
+  /// Returns the messages for the calls that have ended, or why the socket must close.
+  Result<std::vector<std::string>> take_answers(const LiveMessages& messages);
+  /// Call this once those have been sent. Until then, a failure of the socket leaves their outcome unknown.
+  void finish(std::size_t count);
 
  private:
-  struct Running {
-    std::uint64_t id = 0;
-    model::Function function;
-    bool wants_type = false;
-    std::optional<Result<Bytes>> result = {};
-  };
+  static constexpr std::size_t unanswered_max = 256;
 
-  static asio::awaitable<void> run(DB& db, Call call, std::shared_ptr<Running> running,
-                                   std::shared_ptr<UnsentResults> unsent);
-  Result<JsonAnswer> answer_of(const Running& call) const;
+  struct Ended {
+    std::uint64_t id = 0;
+    SharedFunction function = {};  ///< nullptr for a commit
+    bool wants_type = false;
+    bool has_turn = false;
+    Result<Bytes> result = {};
+  };
+  class Inbox;
+
+  static asio::awaitable<void> commit(DB& db, TransactionStep step, Ended call, std::shared_ptr<Inbox> inbox);
 
   const Exchange& exchange_;
-  const std::shared_ptr<UnsentResults> unsent_;
-  std::shared_ptr<Running> running_;  ///< shared with run(), which may outlive the socket
+  const std::shared_ptr<Inbox> inbox_;  ///< shared with the calls, which may outlive the socket
+  std::size_t unanswered_ = 0;
+  bool is_exclusive_ = false;  ///< a call without a turn has no answer yet
 };
 
 }  // namespace flotilla::http

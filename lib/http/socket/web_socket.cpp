@@ -51,12 +51,12 @@ bool WebSocket::is_wanted(const Request& request) {
   return websocket::is_upgrade(request);
 }
 
-WebSocket::WebSocket(Exchange& exchange, std::function<void()> on_read)
+WebSocket::WebSocket(Exchange& exchange, bool may_compress, std::function<void()> on_read)
     : exchange_(exchange), state_(std::make_shared<State>(exchange.client, std::move(on_read))) {
   state_->read_end.expires_at(std::chrono::steady_clock::time_point::max());
   state_->socket.auto_fragment(false);
   websocket::permessage_deflate compression;
-  compression.server_enable = true;
+  compression.server_enable = may_compress;
   // Each message is compressed alone, so that its size reveals nothing about another one, such as the token.
   compression.server_no_context_takeover = compression.client_no_context_takeover = true;
   // Rows repeat each other at short distances. These values need 32 KiB for a socket, and zlib's defaults 256 KiB.

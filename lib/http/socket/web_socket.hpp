@@ -22,7 +22,7 @@ class WebSocket {
   static bool is_wanted(const Request& request);
 
   /// `on_read` runs when a read has brought a message, or has failed.
-  WebSocket(Exchange& exchange, std::function<void()> on_read);
+  WebSocket(Exchange& exchange, bool may_compress, std::function<void()> on_read);
 
   /// Answers the request. If it is malformed, the socket is not open afterwards.
   asio::awaitable<void> accept();

@@ -66,6 +66,7 @@ FUNCTIONS = {
     "table_remove": [c_int, Handle, Bytes, BytesAt],
     "table_clear": [c_int, Handle],
     "cursor_move": [c_int, Handle, c_int, BytesAt, BytesAt],
+    "cursor_copy": [c_int, Handle, c_int, BytesAt, POINTER(c_size_t), POINTER(c_int), BytesAt],
     "cursor_free": [None, Handle],
     "options_new": [c_int, NewHandle],
     "options_free": [None, Handle],

@@ -2,9 +2,6 @@
 import datetime
 import json
 import math
-import secrets
-import time
-import uuid
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from typing import Any, Literal, TypeVar
@@ -46,12 +43,12 @@ class Calls:
         After OutcomeUnknown, repeat the call with the `request_id` of that exception. Pass an id of your own if the
         call may be interrupted or cancelled, or if another process may repeat it.
         """
-        request = Request("POST", path_of("commands", name), _WITH_TYPE, _json.encode(args), _id(request_id))
+        request = command_request(name, _json.encode(args), request_id_of(request_id))
         return result_of((await self.cluster.ask(request, self.cluster.search(timeout))).body)
 
     async def transact(self, function: Callable[[Attempt], Awaitable[T]], compared: Compared, request_id: str | None,
                        timeout: Timeout | None) -> T:
-        transacting = Transacting(self.cluster, compared, _id(request_id), request_id is not None)
+        transacting = Transacting(self.cluster, compared, request_id_of(request_id), request_id is not None)
         return await transacting.run(function, self.cluster.search(timeout).left())
 
     async def query(self, name: str, *args: object, consistency: Consistency = "linearizable",
@@ -126,13 +123,13 @@ class Calls:
                   timeout: Timeout | None = None) -> None:
         """Sets the value of a key, as call() would. A table of the stored schema needs a command or transact()."""
         path = path_of("tables", table, _json.to_bytes(key))
-        request = Request("PUT", path, {}, _json.to_bytes(value), _id(request_id))
+        request = Request("PUT", path, {}, _json.to_bytes(value), request_id_of(request_id))
         await self.cluster.ask(request, self.cluster.search(timeout))
 
     async def remove(self, table: str, key: Text, *, request_id: str | None = None,
                      timeout: Timeout | None = None) -> bool:
         """Removes a key, and returns whether it existed. See put()."""
-        request = Request("DELETE", path_of("tables", table, _json.to_bytes(key)), request_id=_id(request_id))
+        request = Request("DELETE", path_of("tables", table, _json.to_bytes(key)), {}, b"", request_id_of(request_id))
         try:
             await self.cluster.ask(request, self.cluster.search(timeout))
         except Error as error:
@@ -156,16 +153,20 @@ class Calls:
 
     async def end_sign_ins(self, user: str, *, issuer: str | None = None, timeout: Timeout | None = None) -> None:
         """Ends all sign-ins of a user. After OutcomeUnknown, just call it again. See issue_sign_in()."""
-        request = Request("DELETE", path_of("sign-ins", user), _issuer(issuer), request_id=_new_id())
+        request = Request("DELETE", path_of("sign-ins", user), _issuer(issuer), request_id="")
         await self.cluster.ask(request, self.cluster.search(timeout))
 
     async def sign_out(self, *, timeout: Timeout | None = None) -> None:
         """Ends the sign-in that is this client's token. It also succeeds if that has already ended."""
         try:
-            await self.cluster.ask(Request("DELETE", "/sign-in", request_id=_new_id()), self.cluster.search(timeout))
+            await self.cluster.ask(Request("DELETE", "/sign-in", request_id=""), self.cluster.search(timeout))
         except Error as error:
             if getattr(error.__cause__ or error, "status", None) != 401:
                 raise
+
+
+def command_request(name: str, body: bytes, request_id: str) -> Request:
+    return Request("POST", path_of("commands", name), _WITH_TYPE, body, request_id)
 
 
 def _selected(key: object) -> dict[str, object]:
@@ -177,14 +178,8 @@ def _issuer(name: str | None) -> Parameters:
     return {} if name is None else {"issuer": name}
 
 
-def _new_id() -> str:
-    """Returns a UUID of version 7. It begins with the time, so that the cluster stores a batch of ids in few pages."""
-    high = time.time_ns() // 1_000_000 << 16 | 7 << 12 | secrets.randbits(12)
-    return str(uuid.UUID(int=high << 64 | 1 << 63 | secrets.randbits(62)))
-
-
-def _id(request_id: str | None) -> str:
-    return _new_id() if request_id is None else header_value("a request id", request_id)
+def request_id_of(request_id: str | None) -> str:
+    return "" if request_id is None else header_value("a request id", request_id)
 
 
 def _prefix(prefix: Text | None) -> Parameters:

@@ -2,6 +2,7 @@
 import base64
 import functools
 import json
+import operator
 import re
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -23,9 +24,12 @@ class _Type:
 
 
 def result_of(body: bytes) -> Any:
+    return result_in(json.loads(body))
+
+
+def result_in(answer: dict[str, Any]) -> Any:
     """Returns the `result` of an answer. That of an untyped function has no `type`."""
-    fields = json.loads(body)
-    return converter(fields["type"])(fields["result"]) if "type" in fields else _json.decode(body)["result"]
+    return converter(answer["type"])(answer["result"]) if "type" in answer else _json.with_bytes(answer["result"])
 
 
 class RowConverter:
@@ -39,9 +43,49 @@ class RowConverter:
         if "type" in row:
             self._key, self._value = _row_converters(row["type"])
         if "error" in row:  # it has bytes in place of what does not fit
-            untyped = _json.decode(json.dumps(row).encode())
+            untyped = _json.with_bytes(row)
             return untyped.get("key"), untyped.get("value")
         return self._key(row["key"]) if "key" in row else None, self._value(row["value"]) if "value" in row else None
+
+
+def convert_page(rows: list[dict[str, Any]]) -> tuple[list[Any], list[Any]] | None:
+    """Returns the keys and the values of typed rows. Returns None unless all have one type, and none has an error."""
+    if not rows or rows[0].keys() != {"type", "key", "value"} or set(map(len, rows[1:])) - {2}:
+        return None
+    try:
+        keys, values = list(map(operator.itemgetter("key"), rows)), list(map(operator.itemgetter("value"), rows))
+    except KeyError:
+        return None
+    convert_keys, convert_values = _column_converters(rows[0]["type"])
+    return convert_keys(keys), convert_values(values)
+
+
+@functools.lru_cache(1024)
+def _column_converters(text: str) -> tuple[Convert, Convert]:
+    key, value = _parse(text).parts
+    return _column_converter(key, ()), _column_converter(value, ())
+
+
+def _column_converter(type_: _Type, around: tuple[_Type, ...], is_field: bool = False) -> Convert:
+    """Converts a list of values. Most need no change, which shows without a call of Python for each of them."""
+    convert = _converter(type_, around, is_field)
+    final = {"i": int, "u": int, "f": float, "text": str, "bytes": str}.get(type_.kind)
+    has_columns = type_.kind in ("struct", "named") and not around
+    parts = [(part.name, _column_converter(part, (type_,), True)) for part in type_.parts] if has_columns else []
+
+    def convert_all(values: list[Any]) -> list[Any]:
+        if convert is _same or set(map(type, values)) == {final}:
+            return values
+        try:
+            columns = [list(map(operator.itemgetter(name), values)) for name, _ in parts]
+        except KeyError:
+            columns = []
+        for (name, convert_column), column in zip(parts, columns):
+            if (converted := convert_column(column)) is not column:
+                for fields, value in zip(values, converted):
+                    fields[name] = value
+        return values if columns else list(map(convert, values))
+    return convert_all
 
 
 @functools.lru_cache(1024)

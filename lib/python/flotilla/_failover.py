@@ -5,8 +5,8 @@ import math
 import random
 import ssl
 import threading
-from collections.abc import Iterable
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, replace
 from time import monotonic
 from typing import Any
 
@@ -15,6 +15,7 @@ from ._errors import Denied, Error, OutcomeUnknown, Unavailable
 from ._http import OnlyRedis, Request, Response, header_value
 from ._member import Exchange, Member, Silent
 from ._network import Network, parse_address
+from ._session import Sessions, has_ended_session
 
 Timeout = float | datetime.timedelta
 
@@ -42,6 +43,16 @@ def error_of(status: int, code: str, fields: dict[str, Any]) -> Error:
 def is_of_member(error: Error) -> bool:
     """Whether another member, or the same one later, may do what this one did not."""
     return error.status in (500, 502, 503, 504) or error.code == "disk_full"
+
+
+def settled(error: Error, may_have_run: bool, request_id: str) -> Error:
+    """Returns what the caller of a write gets if its last attempt has ended with `error`."""
+    if not may_have_run or (error.code in _OUTCOMES and not has_ended_session(error)):
+        return error
+    unknown = OutcomeUnknown(f"the write may have taken effect, or may still do so. Repeat it with the request id "
+                             f"{request_id!r}. It ended with: {error}", request_id)
+    unknown.__cause__ = error
+    return unknown
 
 
 def _error_in(response: Response, body: bytes) -> Error:
@@ -81,9 +92,9 @@ class Search:
         if isinstance(failure, Error) and failure.code != "outcome_unknown":
             self._code = failure.code
 
-    def unavailable(self) -> Unavailable:
+    def unavailable(self, seconds: float | None = None) -> Unavailable:
         reasons = "; ".join(f"{member.address}: {reason}" for member, reason in self._reasons.items())
-        return Unavailable(f"no member has served the call within {self._seconds:g} s "
+        return Unavailable(f"no member has served the call within {seconds or self._seconds:g} s "
                            f"({reasons or 'it waited for other calls of this client'})", self._code)
 
 
@@ -92,9 +103,9 @@ class Reply:
     exchange: Exchange  # of a stream, it is still open
     body: bytes
 
-    def json(self) -> Any:
+    def json(self, decode: Callable[[bytes], Any] = _json.decode) -> Any:
         try:
-            return _json.decode(self.body)
+            return decode(self.body)
         except ValueError:
             raise Error(f"the answer of {self.exchange.member.address} is not JSON, so that is no member: "
                         f"{self.body[:200]!r}", "version_unsupported") from None
@@ -114,11 +125,12 @@ class Cluster:
         self.network = network
         self.is_closed = False
         self.index = 0
+        self.sessions = Sessions()
         self._raising_index = threading.Lock()
         # A token from a file ends with a line break.
-        self._token = None if token is None else header_value("a token", token.rstrip())
-        self._seconds = seconds_of(timeout)
-        self._preferred = self._members[0]
+        self.token = None if token is None else header_value("a token", token.rstrip())
+        self.seconds = seconds_of(timeout)
+        self.preferred = self._members[0]
 
     def close(self) -> None:
         self.is_closed = True
@@ -126,28 +138,53 @@ class Cluster:
             member.close()
 
     def search(self, timeout: Timeout | None = None) -> Search:
-        return Search(self._seconds if timeout is None else seconds_of(timeout), self._members)
+        return Search(self.seconds if timeout is None else seconds_of(timeout), self._members)
 
     def leave(self, member: Member, search: Search, failure: OSError | Error) -> None:
         search.note(member, failure)
-        if self._preferred is member:
-            self._preferred = self._after(member)
+        if self.preferred is member:
+            self.preferred = self._after(member)
 
     async def ask(self, request: Request, search: Search) -> Reply:
         """Returns the first successful answer. With `watch`, the caller reads its body, and closes it."""
         if not await self.network.begin_call(search.left()):
             raise search.unavailable()
         try:
-            while not (reply := await self.attempt(request, search)):
-                pass
-            return reply
+            if request.request_id == "":
+                return await self._ask_in_session(request, search)
+            return await self.persist(request, search)
         except Error as error:
-            if request.request_id is None or not search.may_have_run or error.code in _OUTCOMES:
-                raise
-            raise OutcomeUnknown(f"the write may have taken effect, or may still do so. Repeat it with the request id "
-                                 f"{request.request_id!r}. It ended with: {error}", request.request_id) from error
+            raise settled(error, search.may_have_run, request.request_id) if request.request_id else error
         finally:
             self.network.end_call()
+
+    async def _ask_in_session(self, request: Request, search: Search) -> Reply:
+        while True:
+            session = self.sessions.take()
+            session.last_number = number = session.last_number + 1
+            try:
+                reply = await self.persist(replace(request, request_id=session.turn_of(number, number, None)), search)
+            except Error as error:
+                if has_ended_session(error):
+                    self.sessions.learn_time(error)
+                if (ending := settled(error, search.may_have_run, session.id_of(number))) is not error:
+                    raise ending
+                if has_ended_session(error):
+                    continue
+                self.sessions.give_back(session)
+                raise
+            self.sessions.give_back(session)
+            return reply
+
+    async def persist(self, request: Request, search: Search) -> Reply:
+        """Asks the members in turn, until one gives a final answer."""
+        while not (reply := await self.attempt(request, search)):
+            pass
+        return reply
+
+    def see(self, index: int) -> None:
+        with self._raising_index:
+            self.index = max(self.index, index)
 
     async def attempt(self, request: Request, search: Search) -> Reply | None:
         """Asks one member. Returns None if the next one should be asked."""
@@ -159,7 +196,7 @@ class Cluster:
             raise Error("this client is closed", "closed")
         if search.left() <= 0:
             raise search.unavailable()
-        member = self._after(search.last) if search.last else self._preferred
+        member = self._after(search.last) if search.last else self.preferred
         try:
             reply = await self._exchange(member, request, search)
         except (OSError, Error) as failure:
@@ -167,7 +204,7 @@ class Cluster:
                 raise
             self.leave(member, search, failure)
             return None
-        self._preferred, search.last = member, None
+        self.preferred, search.last = member, None
         return reply
 
     async def _exchange(self, member: Member, request: Request, search: Search) -> Reply:
@@ -177,7 +214,7 @@ class Cluster:
             exchange = closing.enter_context(contextlib.closing(Exchange(member, link, search.deadline, patience)))
             had_doubt, search.may_have_run = search.may_have_run, True
             try:
-                await exchange.begin(request, self._token)
+                await exchange.begin(request, self.token)
             except OnlyRedis:
                 search.may_have_run = had_doubt
                 raise
@@ -187,8 +224,7 @@ class Cluster:
                 return Reply(exchange, b"")
             body = await response.read_body()
         if response.status < 300:
-            with self._raising_index:
-                self.index = max(self.index, int(response.headers.get("flotilla-index", 0)))
+            self.see(int(response.headers.get("flotilla-index", 0)))
             return Reply(exchange, body)
         error = _error_in(response, body)
         search.may_have_run = had_doubt or error.code == "outcome_unknown"

@@ -36,7 +36,7 @@ class Request:
     path: str
     parameters: Parameters = field(default_factory=dict)
     body: bytes = b""
-    request_id: str | None = None  # each write has one
+    request_id: str | None = None  # of a write. If it is empty, the write gets a number in a session
     last_event: str | None = None
 
     def encode(self, address: Address, token: str | None) -> bytes:
@@ -64,7 +64,7 @@ class Response:
         self._is_complete = False
 
     async def read_head(self) -> None:
-        while self.status < 200:
+        while self.status < 200 and self.status != 101:
             if re.match(rb"-[A-Z]+ ", line := await self._line()):
                 raise OnlyRedis("it serves Redis, but not HTTP. Run it with --http, or call serve_http()")
             self.status = _number(rb"HTTP/1\.[01] (\d{3})(?: .*)?", line, 10)

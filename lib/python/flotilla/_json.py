@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 BYTES = (bytes, bytearray, memoryview)
 _DEPTH_MAX = 64  # more than a member accepts; it ends the walk through a value that contains itself
+_compact = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), check_circular=False).encode
 
 
 def encode(value: object, is_typed: bool = False, is_embedded: bool = False) -> bytes:
@@ -19,12 +20,16 @@ def encode(value: object, is_typed: bool = False, is_embedded: bool = False) -> 
 
     `is_embedded` says that this program has declared that type. Logged commands depend on what this accepts then.
     """
-    made = _Encoder(is_typed, is_embedded).plain(value, 0)
-    return json.dumps(made, ensure_ascii=False, separators=(",", ":")).encode()
+    return _compact(_Encoder(is_typed, is_embedded).plain(value, 0)).encode()
 
 
 def decode(text: bytes) -> Any:
-    return json.loads(text, object_hook=_object_or_bytes)
+    return json.loads(text, object_hook=_object_or_bytes if b'"base64"' in text else None)
+
+
+def with_bytes(value: Any) -> Any:
+    """Turns what json.loads() has returned into what decode() would have."""
+    return decode(json.dumps(value).encode()) if isinstance(value, (list, dict)) else value
 
 
 def to_bytes(value: object) -> bytes:
@@ -40,6 +45,13 @@ def plain(value: object, is_typed: bool = False) -> object:
     return _Encoder(is_typed, False).plain(value, 0)
 
 
+@dataclasses.dataclass(frozen=True)
+class Plain:
+    """What plain() has returned, so that it is not converted again as a part of another value."""
+
+    value: object
+
+
 class _Encoder(NamedTuple):
     is_typed: bool
     is_embedded: bool
@@ -47,6 +59,14 @@ class _Encoder(NamedTuple):
     def plain(self, value: object, depth: int) -> object:
         if depth > _DEPTH_MAX:
             raise ValueError("the value is nested too deeply, or contains itself")
+        if type(value) is str or (type(value) is int and -2**63 <= value < 2**64):
+            return value
+        if type(value) is tuple or type(value) is list:
+            return [self.plain(part, depth + 1) for part in value]
+        if type(value) is Plain:
+            return value.value
+        if type(value) is dict:
+            return self._object(value, depth)
         if isinstance(value, enum.Enum):
             # The member numbers its enumerators in its own way. Flags have no name for each of their combinations.
             by_name = isinstance(value.value, int) and not isinstance(value, enum.Flag) and not self.is_embedded

@@ -97,8 +97,7 @@ class Listing(Source[Row]):
         search = self._cluster.search()
         view = self._view = self._view or await self._tables.view(self._selection, search)
         page = json.loads((await self._cluster.ask(Request("GET", view.path, view.parameters), search)).body)
-        rows = RowConverter()
-        self._ready.extend(view.row(fields, rows) for fields in page["rows"])
+        self._ready.extend(view.rows(page["rows"]))
         self._has_more = page["more"]
         if self._has_more:
             self._view = view.after(page)

@@ -1,11 +1,13 @@
 """Keys and rows in requests. A table of the stored schema has typed ones, and any other table has bytes."""
 import base64
 import dataclasses
+import functools
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from . import _json
-from ._declared import RowConverter
+from ._declared import RowConverter, convert_page
 from ._errors import Error
 from ._failover import Cluster, Search
 from ._http import Parameters, Request, path_of
@@ -22,6 +24,9 @@ def check_key(key: object) -> None:
 class Row(NamedTuple):
     key: Any
     value: Any
+
+
+_new_row: Callable[[tuple[Any, Any]], Any] = functools.partial(tuple.__new__, Row)  # Row() would run Python code
 
 
 @dataclass(frozen=True)
@@ -53,6 +58,13 @@ class View:
             error.data = Row(*parts)
             return error
         return Row(*parts)
+
+    def rows(self, page: list[dict[str, Any]]) -> Iterable[Row | Error]:
+        columns = convert_page(page) if self.is_typed() else _raw_columns(page)
+        if columns:
+            return map(_new_row, zip(*columns))
+        converter = RowConverter()
+        return (self.row(fields, converter) for fields in page)
 
     def after(self, page: dict[str, Any]) -> "View":
         more: Parameters
@@ -94,6 +106,20 @@ class Tables:
         for table in reply.json()["tables"]:
             self._key_types[table["name"], None] = table["key"]
             self._key_types.update({(table["name"], index["name"]): index["key"] for index in table["indexes"]})
+
+
+def _raw_columns(page: list[dict[str, Any]]) -> tuple[list[Any], list[Any]] | None:
+    if set(map(len, page)) != {2}:
+        return None
+    try:
+        keys, values = ([row[name] for row in page] for name in ("key", "value"))
+    except KeyError:
+        return None
+    return _raw_column(keys), _raw_column(values)
+
+
+def _raw_column(texts: list[Any]) -> list[Any]:
+    return list(map(str.encode, texts) if set(map(type, texts)) == {str} else map(_raw, texts))
 
 
 def _raw(text: Any) -> bytes | None:

@@ -83,7 +83,8 @@ class Attempt:
     def write(self, fields: dict[str, object]) -> None:
         self._check_running()
         try:
-            self.writes.append(_json.plain(fields, is_typed=True))  # a copy, because the function may change its row
+            # This is a copy, because the function may change its row.
+            self.writes.append(_json.Plain(_json.plain(fields, is_typed=True)))
         except Exception as error:
             self.refusal = self.refusal or error
             raise
@@ -229,15 +230,16 @@ class Transacting:
         while True:
             self._commits += 1
             try:
-                return await attempt.post("commit", self._compared | ending, f"{self._id}/{self._commits}")
+                return await attempt.post("commit", self._compared | ending, self._id and f"{self._id}/{self._commits}")
             except OutcomeUnknown as unknown:
+                its_id = self._id or unknown.request_id
                 raise OutcomeUnknown(f"the transaction may have taken effect, or may still do so. Repeat it with the "
-                                     f"request id {self._id!r}. It ended with: {unknown.__cause__}", self._id) from None
+                                     f"request id {its_id!r}. It ended with: {unknown.__cause__}", its_id) from None
             except Error as error:
                 if error.name != _CONFLICT:
                     raise
                 # A conflict from before this attempt's reads is one that the log remembers of an earlier call.
-                if error.data[1] > attempt.index:
+                if not self._id or error.data[1] > attempt.index:
                     raise _Conflicted(error.data[0]) from None
 
 

@@ -1,7 +1,8 @@
 """Transactions and tables. They return copies, so no Python object points into the database."""
+import io
 import sys
 import threading
-from ctypes import c_int, c_int64, c_uint64
+from ctypes import c_int, c_int64, c_size_t, c_uint64
 from datetime import datetime, timedelta, timezone
 
 from . import _c
@@ -10,6 +11,7 @@ from ._signatures import UNTYPED
 
 EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 MICROSECOND = timedelta(microseconds=1)
+_BATCH_PAIRS_MAX = 1024
 
 
 class Lease(_c.Uncopyable):
@@ -22,6 +24,7 @@ class Lease(_c.Uncopyable):
         self._lock = threading.RLock()
         self._uses = 0
         self._ended = False
+        self.changes = 0  # counts what makes pairs that were read ahead useless
 
     def __enter__(self):
         if not self._acquire():
@@ -38,6 +41,7 @@ class Lease(_c.Uncopyable):
 
     def end(self):
         self._ended = True
+        self.changes += 1
         if self._acquire():
             self._release()
 
@@ -71,8 +75,8 @@ class ReadLease(Lease):
 class Table:
     """A table in one transaction, much like a dict whose keys are sorted. Only a command can write to it."""
 
-    def __init__(self, lease, handle):
-        self._lease, self._handle = lease, handle
+    def __init__(self, lease, handle, reads_ahead):
+        self._lease, self._handle, self._reads_ahead = lease, handle, reads_ahead
 
     def get(self, key, default=None):
         """Returns the value of a key; with duplicates, the first one."""
@@ -83,17 +87,20 @@ class Table:
     def put(self, key, value):
         """Sets the value of a key. With duplicates, it adds the value to those of the key."""
         with self._lease:
+            self._lease.changes += 1
             _c.check(library.flotilla_table_put(self._handle, _c.view(key), _c.view(value)))
 
     def remove(self, key, value=None):
         """Removes a key with all its values, or one pair. Returns whether it existed."""
         only = None if value is None else _c.view(value)
         with self._lease:
+            self._lease.changes += 1
             return _c.found(library.flotilla_table_remove(self._handle, _c.view(key), only))
 
     def clear(self):
         """Removes all pairs."""
         with self._lease:
+            self._lease.changes += 1
             _c.check(library.flotilla_table_clear(self._handle))
 
     def items(self, low=b"", high=None, *, reverse=False):
@@ -102,14 +109,29 @@ class Table:
         with self._lease:
             cursor = _c.output(_c.Handle, library.flotilla_table_cursor, self._handle)
         try:
-            if reverse:
-                beyond = high is not None and self._move(cursor, _c.SEEK, high)
-                pair = self._move(cursor, _c.PREVIOUS if beyond else _c.LAST)
-            else:
-                pair = self._move(cursor, _c.SEEK, low)
-            while pair and low <= pair[0] and (high is None or pair[0] < high):
-                yield pair
-                pair = self._move(cursor, _c.PREVIOUS if reverse else _c.NEXT)
+            lease, end, count = self._lease, low if reverse else high, 1
+            pair = self._before(cursor, high) if reverse else self._move(cursor, _c.SEEK, low)
+            pairs, is_last = [pair] if pair and low <= pair[0] and (high is None or pair[0] < high) else [], False
+            changes = lease.changes
+            while pairs:
+                for pair in pairs:
+                    yield pair
+                    if lease.changes != changes:
+                        break
+                else:
+                    if is_last:
+                        return
+                    # The batches grow, so a loop that ends early has read at most twice as much as it needed.
+                    count = min(2 * count, _BATCH_PAIRS_MAX) if self._reads_ahead else 1
+                    pairs, is_last = self._copy(cursor, reverse, end, count)
+                    continue
+                count, changes = 1, lease.changes
+                if pair is pairs[-1] and not is_last:
+                    pairs, is_last = self._copy(cursor, reverse, end, count)
+                else:  # the cursor is ahead
+                    pair = self._before(cursor, pair[0]) if reverse else self._after(cursor, pair[0])
+                    pairs = [pair] if pair and low <= pair[0] and (high is None or pair[0] < high) else []
+                    is_last = False
         finally:
             self._free(cursor)
 
@@ -117,6 +139,23 @@ class Table:
         """Yields the pairs whose keys begin with `prefix`."""
         stem = _c.encode(prefix).rstrip(b"\xff")
         return self.items(prefix, stem[:-1] + bytes([stem[-1] + 1]) if stem else None, reverse=reverse)
+
+    def _before(self, cursor, key):
+        return self._move(cursor, _c.PREVIOUS if key is not None and self._move(cursor, _c.SEEK, key) else _c.LAST)
+
+    def _after(self, cursor, key):
+        pair = self._move(cursor, _c.SEEK, key)
+        return self._move(cursor, _c.NEXT) if pair and pair[0] == key else pair
+
+    def _copy(self, cursor, reverse, end, count):
+        """Returns the next pairs, and whether they are the last ones."""
+        count, is_last, copy = c_size_t(count), c_int(), _c.Bytes()
+        with self._lease:
+            _c.check(library.flotilla_cursor_copy(cursor, _c.PREVIOUS if reverse else _c.NEXT,
+                                                  None if end is None else _c.view(end), count, is_last, copy))
+        data = copy.take()
+        parts = map(io.BytesIO(data).read, memoryview(data)[len(data) - 8 * count.value:].cast("I"))
+        return list(zip(parts, parts)), is_last.value
 
     def _move(self, cursor, move, to=b""):
         key, value = _c.view(to), _c.Bytes()
@@ -171,7 +210,9 @@ class Txn:
 
         A command must pass `duplicates=True` each time it opens such a table, even to read.
         """
-        return Table(self._lease, self._output(_c.Handle, library.flotilla_txn_table, _c.text(name), bool(duplicates)))
+        handle = self._output(_c.Handle, library.flotilla_txn_table, _c.text(name), bool(duplicates))
+        # After a write, a loop finds its place again by the key, which a pair with duplicates does not have to itself.
+        return Table(self._lease, handle, not duplicates or isinstance(self, ReadTxn))
 
     def index(self):
         """Returns the newest log entry that this transaction sees."""

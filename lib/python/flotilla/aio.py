@@ -13,11 +13,14 @@ import weakref
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
 
+from . import _json
 from ._asyncio_network import AsyncioNetwork
-from ._calls import Calls, SignIn
+from ._calls import Calls, SignIn, command_request, request_id_of
+from ._declared import result_in, result_of
 from ._errors import Conflict, Denied, Error, OutcomeUnknown, Unavailable
-from ._failover import Cluster, Timeout
+from ._failover import Cluster, Timeout, seconds_of
 from ._leases import Holding, LeaseState
+from ._pipeline import Pipeline
 from ._sql import Rows
 from ._streams import Answer, Change, Source
 from ._tables import Row
@@ -148,7 +151,8 @@ class KeptLease(Holding):
 class Client:
     """See flotilla.remote.Client. It belongs to one event loop, whose tasks may all use it at the same time.
 
-    128 calls run at once, and further ones wait within their timeout. Live queries and watches do not count.
+    With a token, commands share one connection, and take effect in the order of their calls. Of the other requests,
+    128 run at once, and further ones wait within their timeout. Live queries and watches do not count.
     """
 
     def __init__(self, addresses: str | Iterable[str], token: str | None = None, timeout: Timeout = 10, *,
@@ -156,8 +160,22 @@ class Client:
         self._calls = Calls(Cluster(AsyncioNetwork(), addresses, token, timeout, tls))
         self._streams: weakref.WeakSet[Stream[Any]] = weakref.WeakSet()
         self._renewing: set[asyncio.Task[None]] = set()
+        self._pipeline: Pipeline | None = None
 
-    call = _awaiting(Calls.call)
+    async def call(self, name: str, *args: object, request_id: str | None = None,
+                   timeout: Timeout | None = None) -> Any:
+        """Runs a command at most once, and returns its result. See flotilla.remote.Client.call()."""
+        cluster = self._calls.cluster
+        body, own_id = _json.encode(args), request_id_of(request_id)
+        seconds = cluster.seconds if timeout is None else seconds_of(timeout)
+        if not self._pipeline or not self._pipeline.has_this_loop():
+            self._pipeline = Pipeline(cluster)
+        if cluster.token and type(name) is str and name and not cluster.is_closed and self._pipeline.is_usable():
+            if isinstance(answer := await self._pipeline.add(name, body, own_id, seconds), dict):
+                return result_in(answer)
+            seconds = answer
+        return result_of((await cluster.ask(command_request(name, body, own_id), cluster.search(seconds))).body)
+
     query = _awaiting(Calls.query)
     sql = _awaiting(Calls.sql)
     live = _streaming(Calls.live)
@@ -203,6 +221,8 @@ class Client:
         for stream in streams:
             stream.close()
         self._calls.cluster.close()
+        if self._pipeline:
+            self._pipeline.close()
         for task in self._renewing:
             task.cancel()
         for stream in streams:

@@ -43,7 +43,8 @@ class Stream(Generic[T]):
     def __next__(self) -> T:
         try:
             with self._reading:
-                run(self._source.fill())
+                if not self._source.is_ready():
+                    run(self._source.fill())
                 item = self._source.take()
         finally:
             if self._source.is_closed:

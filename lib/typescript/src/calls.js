@@ -1,9 +1,8 @@
 // Sends the commands of a client in their order, and knows which of them may have run.
 //
-// Invariant: a member begins a call only after each earlier one has its final answer. Over HTTP, the client waits for that
-// answer. On a socket it sends ahead, and the member runs one call at a time, and closes the socket in place of any answer
-// that is not final. After a failure, the client begins again with the first call that has no answer. A member that it has left
-// may still run its copies later, but it does so in the same order, and their request ids make them repetitions.
+// Each call has a number in a session, and names the call before it that has no answer yet. The cluster runs it at most once, and
+// only after that one. So a socket takes calls without waiting for answers. If one is refused for now, the client waits for the
+// answers that are due, and then begins again with the first call that has none.
 /** @import { CallOptions, Message, Request } from './types.js' */
 /** @import { Cluster } from './cluster.js' */
 /** @import { RequestSocket } from './request_socket.js' */
@@ -11,52 +10,89 @@ import { checkTimeout, Failover } from './cluster.js';
 import { Connections } from './connections.js';
 import { errorOf, FlotillaError, isOfMember, isOfToken, NoSocket, OutcomeUnknown, Unavailable } from './errors.js';
 import { isBrowser, NotSent } from './http.js';
-import { onAbort, onDeadline } from './waiting.js';
+import { clockOffsetIn, isOutOfTurn, Session, windowSize } from './session.js';
+import { afterPromises, onAbort, onDeadline } from './waiting.js';
 
 // Only a command that has run ends with these codes, and a repeated request gets the same one. A member also uses
 // invalid_argument to refuse a request, for example if it has an older program than the member before it.
 const outcomes = ['command_failed', 'not_found', 'too_many_tables', 'already_applied'];
 /** If a member is lost, this many calls can have an unknown outcome. */
-const unansweredMax = 256;
+const inFlightMax = 256;
 
-/**
- * @typedef {object} Call
- * @property {Request} request
- * @property {number} number counts the calls of this client
- * @property {number} patienceMs
- * @property {number} copies how many attempts may have taken effect
- * @property {{ resolve: (answer: Message) => void, reject: (error: unknown) => void } | undefined} caller while it waits
- * @property {number} guardsUpTo the newest call that had been made when the time of this one ran out
- * @property {(() => void)[]} cleanups
- */
+/** An item of the list of calls that have no final answer. */
+class Call {
+  /** @type {Call | undefined} */
+  previous;
+  /** @type {Call | undefined} */
+  next;
+  /** @type {Session | undefined} is set when it is first sent */
+  session;
+  number = 0;
+  /** How many attempts may have taken effect. */
+  copies = 0;
+  isInFlight = false;
+  hasEnded = false;
+  madeAt = performance.now();
+  /** @type {(() => void)[] | undefined} */
+  cleanups;
+  /** @type {(() => void)[] | undefined} those that wait for it and for the calls before it */
+  waiters;
+
+  /**
+   * @param {Request} request
+   * @param {number | undefined} timeoutMs of its own
+   * @param {{ resolve: (answer: Message) => void, reject: (error: unknown) => void }} caller
+   */
+  constructor(request, timeoutMs, caller) {
+    this.request = request;
+    this.timeoutMs = timeoutMs;
+    this.caller = caller;
+  }
+}
 
 export class CallQueue {
   /** When a call last got its answer. */
   answeredAt = 0;
-  /** Resolves when all calls that have been made so far have returned or thrown. */
-  ended = Promise.resolve(true);
   #cluster;
+  #isOrdered;
   #connections;
   #failover;
-  #made = 0;
-  /** @type {Call[]} all that have no final answer, oldest first */
-  #calls = [];
-  /**
-   * The calls that have time left. One that was aborted stays here if it may have run, because it could otherwise take effect
-   * after a later one.
-   * @type {Set<Call>}
-   */
-  #active = new Set();
+  /** @type {Call | undefined} */
+  #first;
+  /** @type {Call | undefined} */
+  #last;
+  /** @type {Call | undefined} the first that this attempt has not sent */
+  #unsent;
+  /** @type {Session | undefined} */
+  #session;
+  /** @type {ReturnType<typeof setTimeout> | undefined} for all calls without a timeout of their own */
+  #timer;
   /** @type {AbortController | undefined} is set while #run() runs */
   #attempt;
   /** @type {(() => void) | undefined} is set while a socket takes calls */
   #sendMore;
 
-  /** @param {Cluster} cluster */
-  constructor(cluster) {
+  /**
+   * @param {Cluster} cluster
+   * @param {boolean} [isOrdered] Otherwise, calls that are in flight together may take effect in any order.
+   */
+  constructor(cluster, isOrdered = true) {
     this.#cluster = cluster;
-    this.#connections = new Connections(cluster.members, cluster.timeoutMs);
+    this.#isOrdered = isOrdered;
+    this.#connections = new Connections(cluster.members, cluster.timeoutMs, false);
     this.#failover = new Failover(cluster);
+  }
+
+  get isIdle() {
+    return this.#first === undefined;
+  }
+
+  /**
+   * Resolves when all calls that have been made so far have returned or thrown.
+   * @returns {Promise<true>}
+   */
+  get ended() {
+    return new Promise((resolve) => this.#afterEndOf(this.#last, () => resolve(true)));
   }
 
   /**
@@ -65,25 +101,19 @@ export class CallQueue {
    * @returns {Promise<Message>}
    */
   add(request, { timeoutMs, signal }) {
-    const ms = checkTimeout(timeoutMs ?? this.#cluster.timeoutMs);
+    if (timeoutMs !== undefined) checkTimeout(timeoutMs);
     signal?.throwIfAborted();
-    const result = new Promise((resolve, reject) => {
-      /** @type {Call} */
-      const call = {
-        request, number: ++this.#made, patienceMs: this.#cluster.patienceMs(ms), copies: 0, caller: { resolve, reject },
-        guardsUpTo: 0, cleanups: [],
-      };
-      call.cleanups = [
-        onAbort(signal, () => this.#abort(call, signal?.reason)),
-        onDeadline(ms, () => timeoutMs === undefined ? this.answeredAt : 0, () => this.#expire(call, ms)),
-      ];
-      this.#calls.push(call);
-      this.#active.add(call);
+    return new Promise((resolve, reject) => {
+      const call = new Call(request, timeoutMs, { resolve, reject });
+      call.previous = this.#last;
+      this.#last = this.#last ? this.#last.next = call : this.#first = call;
+      this.#unsent ??= call;
+      if (signal) call.cleanups = [onAbort(signal, () => this.#giveUp(call, signal.reason))];
+      if (timeoutMs === undefined) this.#timer ??= setTimeout(() => this.#checkDeadlines(), this.#cluster.timeoutMs);
+      else (call.cleanups ??= []).push(onDeadline(timeoutMs, () => 0, () => this.#giveUp(call, this.#failover.unavailable(timeoutMs))));
+      if (this.#attempt) this.#sendMore?.();
+      else void this.#run();
     });
-    this.ended = Promise.allSettled([this.ended, result]).then(() => true);
-    if (this.#attempt) this.#sendMore?.();
-    else void this.#run();
-    return result;
   }
 
   /**
@@ -91,12 +121,31 @@ export class CallQueue {
    * @param {unknown} why
    */
   end(why) {
-    for (const call of this.#active) {
-      this.#fail(call, why);
-      this.#retire(call);
-    }
+    while (this.#first) this.#fail(this.#first, why);
     this.#attempt?.abort(why);
     this.#connections.close();
+  }
+
+  /**
+   * @param {Call | undefined} call
+   * @param {() => void} then
+   */
+  #afterEndOf(call, then) {
+    if (!call) return then();
+    (call.waiters ??= []).push(then);
+  }
+
+  /** @param {Call} call */
+  #remove(call) {
+    const { previous, next } = call;
+    call.hasEnded = true;
+    if (previous) previous.next = next;
+    else this.#first = next;
+    if (next) next.previous = previous;
+    else this.#last = previous;
+    if (this.#unsent === call) this.#unsent = next;
+    call.cleanups?.forEach((cleanup) => cleanup());
+    call.waiters?.forEach((waiter) => this.#afterEndOf(previous, waiter));
   }
 
   /**
@@ -104,69 +153,65 @@ export class CallQueue {
    * @param {unknown} why
    */
   #fail(call, why) {
-    call.caller?.reject(call.copies > 0 ? new OutcomeUnknown(call.request.requestId ?? '', why) : why);
-    call.caller = undefined;
-  }
-
-  /** @param {Call} call */
-  #retire(call) {
-    this.#active.delete(call);
-    for (const cleanup of call.cleanups) cleanup();
+    const { request, session, number, copies } = call;
+    this.#remove(call);
+    if (copies === 0) return call.caller.reject(why);
+    const isInSession = session !== undefined && request.requestId === undefined;
+    if (isInSession) session.keptFrom = Math.min(session.keptFrom, number);
+    call.caller.reject(new OutcomeUnknown(isInSession ? session.idOf(number) : request.requestId ?? '', why));
   }
 
   /**
    * @param {Call} call
    * @param {unknown} why
    */
-  #abort(call, why) {
+  #giveUp(call, why) {
     this.#fail(call, why);
-    if (call.copies === 0) this.#retire(call);
-    if (this.#active.size === 0) this.#attempt?.abort(why);
+    if (!this.#first) this.#attempt?.abort(why);
+  }
+
+  /** The time of a call that has no timeout of its own begins again with each answer that the client gets. */
+  #checkDeadlines() {
+    const { timeoutMs } = this.#cluster;
+    this.#timer = undefined;
+    for (let call = this.#first; call && !this.#timer; call = call.next) {
+      if (call.timeoutMs !== undefined) continue;
+      const leftMs = Math.max(call.madeAt, this.answeredAt) + timeoutMs - performance.now();
+      if (leftMs > 0) this.#timer = setTimeout(() => this.#checkDeadlines(), leftMs);
+      else this.#giveUp(call, this.#failover.unavailable(timeoutMs));
+    }
   }
 
   /**
-   * @param {Call} call
-   * @param {number} ms
-   */
-  #expire(call, ms) {
-    const why = this.#failover.unavailable(ms);
-    this.#fail(call, why);
-    this.#retire(call);
-    call.guardsUpTo = this.#made;
-    call.patienceMs = this.#cluster.patienceMs(this.#cluster.timeoutMs);
-    if (this.#active.size === 0) this.#attempt?.abort(why);
-  }
-
-  /**
-   * A call whose outcome is unknown is still repeated for the sake of the later ones that were made before anybody could know.
+   * Returns the request id for sending the call now, or undefined if it must wait for earlier ones.
    * @param {Call} call
    */
-  #needsAnswer(call) {
-    if (call.copies === 0) return call.caller !== undefined;
-    return this.#active.has(call) || [...this.#active].some(({ number }) => number > call.number && number <= call.guardsUpTo);
+  #turnOf(call) {
+    const first = this.#first ?? call;
+    if (!call.session) {
+      if (call === first && !this.#session?.takesCalls) this.#session = undefined;
+      else if (call !== first && (first.session !== this.#session || !this.#session?.takesCalls)) return undefined;
+      call.session = this.#session ??= new Session(this.#cluster.clockOffsetMs);
+      call.number = ++call.session.lastNumber;
+    }
+    if (call.session !== first.session || call.number - first.number >= windowSize) return undefined;
+    return call.session.turnOf(call.number, first.number, this.#isOrdered ? call.previous?.number ?? 0 : undefined, call.request.requestId);
   }
 
-  /**
-   * Returns the call at this position, after dropping those there that need no answer any more.
-   * @param {number} position
-   * @returns {Call | undefined}
-   */
-  #callAt(position) {
-    let end = position;
-    while (end < this.#calls.length && !this.#needsAnswer(this.#calls[end])) this.#retire(this.#calls[end++]);
-    this.#calls.splice(position, end - position);
-    return this.#calls[position];
+  /** @param {Call} call */
+  #patienceMs(call) {
+    return this.#cluster.patienceMs(call.timeoutMs ?? this.#cluster.timeoutMs);
   }
 
   async #run() {
     const { tokens, timeoutMs } = this.#cluster;
     this.#failover = new Failover(this.#cluster);
-    while (this.#callAt(0)) {
+    while (this.#first) {
       const { signal } = this.#attempt = new AbortController();
       try {
         const token = await tokens.getPatiently(timeoutMs, signal);
         const { member } = this.#failover;
-        const first = this.#callAt(0);
+        const first = this.#first;
         if (!first || signal.aborted) continue;
         const sending = this.#cluster.usesSocket(member, first.request)
           ? this.#sendAll(this.#connections.socketTo(member, token), first, member, signal)
@@ -180,48 +225,76 @@ export class CallQueue {
         if (!signal.aborted) this.end(failure);
       }
     }
-    this.#attempt = undefined;
+    clearTimeout(this.#timer);
+    this.#attempt = this.#timer = undefined;
   }
 
   /**
-   * Sends calls until none is left that the socket can carry, and all have their answers.
+   * Sends calls until none is left that the socket can carry, or one is refused for now, and all have their answers.
    * @param {RequestSocket} socket
    * @param {Call} first
    * @param {string} member
    * @param {AbortSignal} signal
    */
   async #sendAll(socket, first, member, signal) {
-    await socket.open(first.patienceMs, signal);
-    /** @type {Promise<Message>[]} those of the first of #calls */
-    const answers = [];
+    await socket.open(this.#patienceMs(first), signal);
     const forget = onAbort(signal, () => socket.close());
-    const sendMore = this.#sendMore = () => {
-      while (socket.isOpen && answers.length < unansweredMax) {
-        const call = this.#callAt(answers.length);
-        if (!call || !this.#cluster.usesSocket(member, call.request)) return;
-        ++call.copies;
-        const answer = socket.ask(call.request, call.patienceMs);
-        answer.catch(() => {});  // all fail together, and the first one reports it
-        answers.push(answer);
+    /** @type {PromiseWithResolvers<void>} */
+    const drained = Promise.withResolvers();
+    let inFlight = 0;
+    let isStalled = false;
+    /** @type {unknown} */
+    let refusal;
+
+    /** @type {(call: Call, answer: Message) => void} */
+    const hear = (call, answer) => {
+      --inFlight;
+      call.isInFlight = false;
+      try {
+        if (!this.#take(call, member, answer, false)) isStalled = true;
+      } catch (failure) {
+        isStalled = true;
+        refusal ??= failure;
+        if (answer.code === 'outcome_unknown') socket.close(failure);  // the other answers may take as long
       }
+      // Calls that the callers of these answers make should find the socket still in use.
+      if (inFlight === 0) afterPromises(sendMore);
+      else if (this.#unsent) sendMore();
     };
-    try {
-      for (sendMore(); answers.length > 0; sendMore()) {
-        const answer = await answers[0];
-        answers.shift();
-        this.#answer(member, answer);
+    const sendMore = () => {
+      for (let call = this.#unsent; call && !isStalled && inFlight < inFlightMax && socket.isOpen; call = this.#unsent = call.next) {
+        const sent = call;
+        const id = this.#cluster.usesSocket(member, call.request) ? this.#turnOf(call) : undefined;
+        if (id === undefined) break;
+        ++inFlight;
+        ++call.copies;
+        call.isInFlight = true;
+        const fields = `${call.request.fields},"request_id":${call.request.requestId === undefined ? `"${id}"` : JSON.stringify(id)}`;
+        socket.send(fields, { resolve: (answer) => hear(sent, answer), reject: drained.reject, needsLeader: true, patienceMs: this.#patienceMs(call) });
       }
+      if (inFlight > 0) return;
+      isStalled = true;
+      drained.resolve();
+    };
+    this.#unsent = this.#first;
+    this.#sendMore = sendMore;
+    try {
+      sendMore();
+      await drained.promise;
     } catch (failure) {
-      // A member that says why it closes the socket has run none of these, except perhaps the first.
-      if (failure instanceof FlotillaError || failure instanceof NoSocket) {
-        const begin = failure instanceof FlotillaError && failure.code === 'outcome_unknown' ? 1 : 0;
-        for (const call of this.#calls.slice(begin, answers.length)) --call.copies;
+      // A member that says why it closes the socket has run none of the calls that it has not answered.
+      const hasNotRun = failure instanceof NoSocket || (failure instanceof FlotillaError && failure.code !== 'outcome_unknown');
+      for (let call = this.#first; call; call = call.next) {
+        if (call.isInFlight && hasNotRun) --call.copies;
+        call.isInFlight = false;
       }
       throw failure;
     } finally {
+      isStalled = true;
       this.#sendMore = undefined;
       forget();
     }
+    if (refusal !== undefined) throw refusal;
   }
 
   /**
@@ -231,36 +304,54 @@ export class CallQueue {
    * @param {AbortSignal} signal
    */
   async #post(call, member, token, signal) {
+    const request = call.request.endsSignIn ? call.request : { ...call.request, requestId: this.#turnOf(call) };
     ++call.copies;
-    const answer = await this.#connections.post(member, call.request, token, call.patienceMs, signal).catch((failure) => {
+    const answer = await this.#connections.post(member, request, token, this.#patienceMs(call), signal).catch((failure) => {
       if (failure instanceof NotSent) --call.copies;
       throw failure;
     });
-    const error = answer.error === undefined ? undefined : errorOf(answer);
-    if (call.request.endsSignIn && isOfToken(error)) return this.#answer(member, {});
-    if (!error || !(isOfMember(error) || isOfToken(error))) return this.#answer(member, answer);
+    const hasSignedOut = request.endsSignIn && answer.error !== undefined && isOfToken(errorOf(answer));
     // A browser repeats a request by itself if a reused connection breaks, so this may answer only the second one.
-    if (error.code !== 'outcome_unknown' && !(isBrowser && isOfMember(error))) --call.copies;
-    throw error;
+    this.#take(call, member, hasSignedOut ? {} : answer, isBrowser);
   }
 
   /**
-   * Ends the first call with its final answer.
+   * Ends the call if the answer is final. Otherwise, it returns false, or throws if another member or token is needed.
+   * @param {Call} call
    * @param {string} member
    * @param {Message} answer
+   * @param {boolean} mayBeRepeated
    */
-  #answer(member, answer) {
-    const [call] = this.#calls.splice(0, 1);
-    this.answeredAt = performance.now();
-    this.#failover = new Failover(this.#cluster);
-    this.#cluster.preferred = member;
-    this.#retire(call);
-    if (answer.error === undefined) {
-      this.#cluster.see(answer.index);
-      return call.caller?.resolve(answer);
+  #take(call, member, answer, mayBeRepeated) {
+    let error = answer.error === undefined ? undefined : errorOf(answer);
+    if (error && (isOfMember(error) || isOfToken(error))) {
+      if (error.code !== 'outcome_unknown' && !(mayBeRepeated && isOfMember(error))) --call.copies;
+      throw error;
     }
-    const error = errorOf(answer);
-    if (error.code !== 'outcome_unknown') call.copies = outcomes.includes(error.code) ? 0 : call.copies - 1;
-    this.#fail(call, error);
+    const offsetMs = error && clockOffsetIn(answer);
+    if (offsetMs !== undefined && call.session) {
+      this.#cluster.clockOffsetMs = offsetMs;
+      call.session.hasEnded = true;
+      if (call.copies > 1 && call.request.requestId === undefined) error = new FlotillaError('the cluster has forgotten the session of this client', 'timeout');
+      else call.session = undefined;
+    }
+    if (error && (isOutOfTurn(answer) || (offsetMs !== undefined && !call.session))) {
+      --call.copies;
+      return false;
+    }
+    this.answeredAt = performance.now();
+    if (this.#failover.hasFailed) this.#failover = new Failover(this.#cluster);
+    this.#cluster.preferred = member;
+    if (!error) this.#cluster.see(answer.index);
+    if (call.hasEnded) return true;
+    if (error) {
+      if (error.code !== 'outcome_unknown') call.copies = outcomes.includes(error.code) ? 0 : call.copies - 1;
+      this.#fail(call, error);
+    } else {
+      this.#remove(call);
+      call.session?.hasRun(call.number);
+      call.caller.resolve(answer);
+    }
+    return true;
   }
 }

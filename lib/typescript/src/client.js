@@ -13,7 +13,7 @@ import { KeptLease } from './leases.js';
 import { LiveGroup, refusedLiveQuery } from './live.js';
 import { Queries } from './queries.js';
 import { comparedFields } from './repeatable.js';
-import { newRequestId } from './request_id.js';
+import { isOfSession } from './session.js';
 import { fitsSocket, openSocket } from './socket.js';
 import { openStreams } from './streams.js';
 import { Tokens } from './tokens.js';
@@ -33,6 +33,11 @@ function checkOptions(options, ...known) {
   if (signal !== undefined && !(isObject(signal) && 'aborted' in signal)) {
     throw new TypeError('`signal` is an AbortSignal, such as controller.signal');
   }
+}
+
+/** @param {CallOptions} options */
+function requestIdIn({ requestId }) {
+  return requestId === undefined || requestId === null ? undefined : headerValue('a request id', requestId);
 }
 
 /**
@@ -70,6 +75,8 @@ export class Client {
   #groups = [];
   /** @type {Set<KeptLease>} */
   #leases = new Set();
+  /** @type {Map<string, { path: string, parameters: Record<string, string>, head: string }>} what all calls of a command share */
+  #commands = new Map();
 
   /**
    * @param {string | readonly string[]} members such as `127.0.0.1:7481` or `https://example.com/db`
@@ -100,12 +107,10 @@ export class Client {
     const [args = [], options = {}] = rest;
     const body = this.#bodyOf('commands', name, args);
     checkOptions(options, 'requestId', 'timeoutMs', 'signal');
-    const requestId = headerValue('a request id', options.requestId ?? newRequestId());
-    const path = pathOf('commands', name);
-    const fields = `"command":${JSON.stringify(name)},"args":${body},${this.#typeFields('commands', name)},` +
-      `"request_id":${JSON.stringify(requestId)}`;
+    const requestId = requestIdIn(options);
+    const { path, parameters, head } = this.#commands.get(name) ?? this.#describe(name);
     this.#checkUsable();
-    const request = { path, parameters: this.#parametersOf('commands', name), body, requestId, fields };
+    const request = { path, parameters, body, requestId, fields: head + body };
     return this.#convert('commands', name, await this.#calls.add(request, options));
   }
 
@@ -121,19 +126,22 @@ export class Client {
   async transact(run, options = {}) {
     if (typeof run !== 'function') throw new TypeError('transact() takes a function, such as async (txn) => { ... }');
     checkOptions(options, 'requestId', 'name', 'args', 'timeoutMs', 'signal');
-    const isRepeatable = options.requestId !== undefined;
-    const compared = isRepeatable || options.name !== undefined ? comparedFields(options.name, options.args) : undefined;
+    const requestId = requestIdIn(options);
+    const isRepeatable = requestId !== undefined;
+    // An id from OutcomeUnknown belongs to one commit, so the transaction needs no name that it did not have then.
+    const compared = (isRepeatable && !isOfSession(requestId)) || options.name !== undefined ? comparedFields(options.name, options.args) : undefined;
     const earlierCalls = this.#calls.ended;
     const timeoutMs = checkTimeout(options.timeoutMs ?? this.#cluster.timeoutMs);
-    const requestId = headerValue('a request id', options.requestId ?? newRequestId());
     const transacting = new Transacting({
       read: async (body, limits) => {
         this.#checkUsable();
-        return (await this.#queries.ask(() => ({ path: '/batch/read', parameters: { with_type: 'true' }, body }), limits)).result;
+        const request = { path: '/batch/read', parameters: { with_type: 'true' }, body, fields: `"read":${body},"with_type":true` };
+        return (await this.#queries.ask(() => request, limits)).result;
       },
       commit: async (body, id, limits) => {
         this.#checkUsable();
-        return (await this.#commits.add({ path: '/batch/commit', parameters: {}, body, requestId: id }, limits)).result;
+        const request = { path: '/batch/commit', parameters: {}, body, requestId: id, fields: `"commit":${body}` };
+        return (await this.#commits.add(request, limits)).result;
       },
     }, { requestId, isRepeatable, compared, timeoutMs, signal: options.signal });
     const args = /** @type {Args} */ (options.args ?? []);
@@ -201,7 +209,7 @@ export class Client {
     // Renewals must not wait for other calls, nor hold them up.
     const lease = new KeptLease(BigInt(id), async (name, args, timeoutMs) => {
       this.#checkUsable();
-      const request = { path: pathOf('commands', name), parameters: {}, body: stringify(args), requestId: newRequestId() };
+      const request = { path: pathOf('commands', name), parameters: {}, body: stringify(args) };
       return (await this.#commits.add(request, timeoutMs === undefined ? {} : { timeoutMs })).result;
     }, onChange);
     this.#leases.add(lease);
@@ -237,6 +245,15 @@ export class Client {
     this.#queries.end(why);
     for (const group of this.#groups) group.end();
     for (const lease of this.#leases) lease.stop();
+  }
+
+  /** @param {string} name */
+  #describe(name) {
+    const path = pathOf('commands', name);
+    const head = `"command":${JSON.stringify(name)},${this.#typeFields('commands', name)},"args":`;
+    const described = { path, parameters: this.#parametersOf('commands', name), head };
+    if (this.#commands.size < 4096) this.#commands.set(name, described);
+    return described;
   }
 
   #checkUsable() {

@@ -10,6 +10,7 @@ import { backoffMs, wait } from './waiting.js';
 // For how long a member that has taken no socket gets HTTP. The first time, it may just have been starting. Later, it may be upgraded.
 const firstHttpMs = 2000;
 const httpMs = 60_000;
+const turnBytesMax = 128;
 
 /** @param {number} ms */
 export function checkTimeout(ms) {
@@ -21,6 +22,8 @@ export function checkTimeout(ms) {
 export class Cluster {
   /** The newest log entry that this client has seen. */
   index = 0;
+  /** How far the clock of the cluster is ahead of ours, if that has mattered. */
+  clockOffsetMs = 0;
   /** @type {FlotillaError | undefined} */
   #closed;
   /** @type {Map<string, number>} until when a member gets its requests over HTTP */
@@ -71,8 +74,9 @@ export class Cluster {
    * @param {string} member
    * @param {Request} request
    */
-  usesSocket(member, { fields }) {
-    return this.hasSockets && fields !== undefined && fitsSocket(fields) && performance.now() >= (this.#httpUntil.get(member) ?? 0);
+  usesSocket(member, { fields, requestId = '' }) {
+    return this.hasSockets && fields !== undefined && fitsSocket(fields, turnBytesMax + 2 * requestId.length) &&
+      (this.#httpUntil.size === 0 || performance.now() >= (this.#httpUntil.get(member) ?? 0));
   }
 
   /** @param {string} member */
@@ -108,6 +112,10 @@ export class Failover {
     this.#cluster = cluster;
   }
 
+  get hasFailed() {
+    return this.#member !== undefined;
+  }
+
   get member() {
     return this.#member ?? this.#cluster.preferred;
   }
@@ -137,6 +145,6 @@ export class Failover {
     if (this.#cluster.tokens.isAwaited) return new TokenIsLate();
     const reasons = new Map([[this.member, 'it does not answer in time'], ...this.#reasons]);
     const text = [...reasons].map((pair) => pair.join(': ')).join('; ');
-    return new Unavailable(`no member has served the call within ${ms / 1000} s (${text})`, this.#code);
+    return new Unavailable(`no member has served the call within ${Math.ceil(ms) / 1000} s (${text})`, this.#code);
   }
 }

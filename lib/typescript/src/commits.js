@@ -10,12 +10,14 @@ const queuesMax = isBrowser ? 2 : 64;
 
 export class Commits {
   #cluster;
-  /** @type {{ queue: CallQueue, waiting: number }[]} */
+  #onSocket;
+  /** @type {{ queue: CallQueue, waiting: number }[]} over HTTP, each has one commit in flight */
   #queues = [];
 
   /** @param {Cluster} cluster */
   constructor(cluster) {
     this.#cluster = cluster;
+    this.#onSocket = new CallQueue(cluster, false);
   }
 
   /**
@@ -23,8 +25,9 @@ export class Commits {
    * @param {CallOptions} options
    */
   async add(request, options) {
+    if (this.#cluster.usesSocket(this.#cluster.preferred, request)) return this.#onSocket.add(request, options);
     if (this.#queues.length < queuesMax && this.#queues.every(({ waiting }) => waiting > 0)) {
-      this.#queues.push({ queue: new CallQueue(this.#cluster), waiting: 0 });
+      this.#queues.push({ queue: new CallQueue(this.#cluster, false), waiting: 0 });
     }
     const shortest = this.#queues.reduce((one, other) => other.waiting < one.waiting ? other : one);
     ++shortest.waiting;
@@ -37,6 +40,7 @@ export class Commits {
 
   /** @param {unknown} why */
   end(why) {
+    this.#onSocket.end(why);
     for (const { queue } of this.#queues) queue.end(why);
   }
 }

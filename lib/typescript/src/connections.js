@@ -12,12 +12,15 @@ export class Connections {
   /** @type {Set<RequestSocket>} also those with an earlier token, on which requests may still be answered */
   #all = new Set();
   #patience;
+  #compresses;
 
   /**
    * @param {string[]} members
    * @param {number} timeoutMs
+   * @param {boolean} compresses
    */
-  constructor(members, timeoutMs) {
+  constructor(members, timeoutMs, compresses) {
+    this.#compresses = compresses;
     this.#patience = Object.fromEntries(members.map((member) => [member, new Patience(timeoutMs / 3)]));
   }
 
@@ -30,7 +33,7 @@ export class Connections {
     const known = this.#sockets.get(member);
     if (known && !known.hasEnded && known.token === token) return known;
     for (const one of this.#all) if (one.hasEnded) this.#all.delete(one);
-    const socket = new RequestSocket(member, token, this.#patience[member]);
+    const socket = new RequestSocket(member, token, this.#patience[member], this.#compresses);
     this.#sockets.set(member, socket);
     this.#all.add(socket);
     return socket;

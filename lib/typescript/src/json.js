@@ -21,6 +21,11 @@ export function stringify(value) {
   if (value === null || typeof value === 'boolean' || typeof value === 'bigint') return String(value);
   if (typeof value === 'number') return stringifyNumber(value);
   if (typeof value === 'string') return value.isWellFormed() ? JSON.stringify(value) : stringify(bytesOf(value));
+  if (Array.isArray(value)) {
+    let items = '';
+    for (const item of value) items += items ? `,${stringify(item)}` : stringify(item);
+    return `[${items}]`;
+  }
   const kind = kindOf(value);
   if (kind === 'Uint8Array') return `{"base64":"${/** @type {Uint8Array} */ (value).toBase64()}"}`;
   if (kind === 'Date') return `"${/** @type {Date} */ (value).toISOString()}"`;

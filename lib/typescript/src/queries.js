@@ -66,7 +66,8 @@ export class Queries {
   constructor(cluster, calls) {
     this.#cluster = cluster;
     this.#calls = calls;
-    this.#connections = new Connections(cluster.members, cluster.timeoutMs);
+    // Compression pays for large results on a slow network, which is where browsers are.
+    this.#connections = new Connections(cluster.members, cluster.timeoutMs, isBrowser);
   }
 
   /**
@@ -90,7 +91,7 @@ export class Queries {
     ];
     this.#running.add(ending);
     try {
-      if (isQueued) await wait(foreverMs, ending.signal, this.#calls.ended);
+      if (isQueued && !this.#calls.isIdle) await wait(foreverMs, ending.signal, this.#calls.ended);
       isQueued = false;
       startedAt = this.#calls.answeredAt;
       return await this.#askInTurn(requestOf(), failover, this.#cluster.patienceMs(ms), ending.signal);

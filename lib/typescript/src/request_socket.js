@@ -2,7 +2,7 @@
 /** @import { Message, Request } from './types.js' */
 import { errorOf, isOfToken, NoSocket, Silent } from './errors.js';
 import { isBrowser } from './http.js';
-import { Socket, socketMessageIn, whyRefused } from './socket.js';
+import { Socket, socketMessagesIn, whyRefused } from './socket.js';
 import { onAbort, wait } from './waiting.js';
 
 const silenceMinMs = 500;  // a member that works on a request sends something every 200 ms
@@ -32,6 +32,8 @@ export class RequestSocket {
   #lastId = 0;
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer;
+  /** The patience for which the timer was set, or Infinity if it closes an idle socket. */
+  #timerMs = Infinity;
   #silentSince = 0;
   /** @type {string | undefined} why the member was not ready at its last heartbeat */
   #stale;
@@ -40,8 +42,9 @@ export class RequestSocket {
    * @param {string} member
    * @param {string | undefined} token
    * @param {import('./waiting.js').Patience} patience
+   * @param {boolean} compresses
    */
-  constructor(member, token, patience) {
+  constructor(member, token, patience, compresses) {
     this.#member = member;
     this.token = token;
     this.#patience = patience;
@@ -51,7 +54,7 @@ export class RequestSocket {
       onOpen,
       onText: (text) => this.#hear(text),
       onEnd: (why) => this.close(why),
-    });
+    }, compresses);
   }
 
   get isOpen() {
@@ -101,21 +104,30 @@ export class RequestSocket {
    * @returns {Promise<Message>}
    */
   ask(request, patienceMs, signal) {
-    const id = ++this.#lastId;
     let forget = () => {};
     return new Promise((resolve, reject) => {
       this.#ending.signal.throwIfAborted();
       signal?.throwIfAborted();
-      if (this.#pending.size === 0) this.#silentSince = performance.now();
-      this.#pending.set(id, { resolve, reject, needsLeader: needsLeader(request), patienceMs });
-      this.#socket.send(id, String(request.fields));
-      this.#setTimer();
+      const id = this.send(String(request.fields), { resolve, reject, needsLeader: needsLeader(request), patienceMs });
       forget = onAbort(signal, () => {
-        if (this.#pending.delete(id)) this.#socket.send(id, '"stop":true');
-        this.#setTimer();
+        if (this.#pending.delete(id)) this.#socket.sendSoon(id, '"stop":true');
+        if (this.#pending.size === 0) this.#setTimer();
         reject(signal?.reason);
       });
     }).finally(() => forget());
+  }
+
+  /**
+   * Does the same without a promise, and returns the id of the request. Requires: isOpen.
+   * @param {string} fields
+   * @param {Pending} pending
+   */
+  send(fields, pending) {
+    if (this.#pending.size === 0) this.#silentSince = performance.now();
+    this.#pending.set(++this.#lastId, pending);
+    this.#socket.sendSoon(this.#lastId, fields);
+    if (pending.patienceMs < this.#timerMs) this.#setTimer();
+    return this.#lastId;
   }
 
   /** @param {unknown} why is thrown by all requests that have no answer yet */
@@ -131,18 +143,22 @@ export class RequestSocket {
   /** @param {string | undefined} text */
   #hear(text) {
     try {
-      const message = text === undefined ? undefined : socketMessageIn(text);
-      if (message?.error !== undefined && message.id === undefined) throw this.#causeIn(message);
-      this.#stale = message?.stale;
+      const messages = text === undefined ? [] : socketMessagesIn(text);
+      const [first] = messages;
+      if (first?.error !== undefined && first.id === undefined) throw this.#causeIn(first);
+      this.#stale = first?.stale;
       // A member without a leader goes on sending heartbeats, but they are no progress.
       if (this.#stale !== undefined && [...this.#pending.values()].some((one) => one.needsLeader)) return;
       if (this.#pending.size > 0) this.#patience.hasWaited(performance.now() - this.#silentSince);
       this.#silentSince = performance.now();
-      if (message?.id === undefined) return;
+      if (first?.id === undefined) return;
       this.#patience.hasSucceeded();
-      this.#pending.get(message.id)?.resolve(message);
-      this.#pending.delete(message.id);
-      this.#setTimer();
+      for (const message of messages) {
+        const pending = this.#pending.get(message.id ?? -1);
+        this.#pending.delete(message.id ?? -1);
+        pending?.resolve(message);
+      }
+      if (this.#pending.size === 0) this.#setTimer();
     } catch (failure) {
       this.close(failure);
     }
@@ -156,21 +172,23 @@ export class RequestSocket {
     return isForHttp && cause.code !== 'outcome_unknown' ? new NoSocket(cause.message) : cause;
   }
 
-  #setTimer() {
+  /** @param {boolean} [isDue] the timer has fired, so it is time to judge the member */
+  #setTimer(isDue = false) {
     clearTimeout(this.#timer);
+    this.#timerMs = Infinity;
     if (this.hasEnded || (this.#pending.size === 0 && this.#openers > 0)) return;
     if (this.#pending.size === 0) {
       this.#timer = setTimeout(() => this.close(), idleMs);
       return;
     }
-    const wantedMs = Math.min(...[...this.#pending.values()].map((one) => one.patienceMs));
+    const wantedMs = this.#timerMs = Math.min(...[...this.#pending.values()].map((one) => one.patienceMs));
     const ms = this.#patience.ms(Math.max(wantedMs, silenceMinMs));
-    const leftMs = () => this.#silentSince + ms - performance.now();
-    this.#timer = setTimeout(() => {
-      if (leftMs() > 0) return this.#setTimer();
+    const leftMs = this.#silentSince + ms - performance.now();
+    if (leftMs <= 0 && isDue) {
       this.#patience.hasExpired(ms);
-      this.close(new Silent(this.#stale ?? 'it does not answer in time'));
-    }, leftMs());
+      return this.close(new Silent(this.#stale ?? 'it does not answer in time'));
+    }
+    this.#timer = setTimeout(() => this.#setTimer(true), leftMs);
   }
 }
 

@@ -2,13 +2,22 @@
 /** @import { Message, OpenChannel } from './types.js' */
 import { errorOf, NoSocket, reasonOf } from './errors.js';
 import { messageIn, NotSent, readAnswer, send, urlOf } from './http.js';
+import { parse } from './json.js';
+import { isObject } from './values.js';
+import { afterPromises } from './waiting.js';
 
 /** The most that a member takes, less the room for an id. */
 const fieldsBytesMax = 65_500;
+/** A list with more characters takes no further request, because each character may need three bytes. */
+const listLengthMax = 21_000;
 
-/** @param {string} fields of a message */
-export function fitsSocket(fields) {
-  return 3 * fields.length <= fieldsBytesMax || new TextEncoder().encode(fields).length <= fieldsBytesMax;
+/**
+ * @param {string} fields of a message
+ * @param {number} [moreBytes] that are added to them
+ */
+export function fitsSocket(fields, moreBytes = 0) {
+  const bytesMax = fieldsBytesMax - moreBytes;
+  return 3 * fields.length <= bytesMax || new TextEncoder().encode(fields).length <= bytesMax;
 }
 
 /**
@@ -38,15 +47,17 @@ export class Socket {
   isOpen = false;
   #socket;
   #closing = new AbortController();
+  #list = '';
 
   /**
    * @param {string} member
    * @param {{ token: string | undefined, protocol?: 2 }} hello
    * @param {Listener} listener
+   * @param {boolean} [compresses]
    */
-  constructor(member, hello, { onOpen, onText, onEnd }) {
+  constructor(member, hello, { onOpen, onText, onEnd }, compresses = true) {
     const { signal } = this.#closing;
-    const socket = this.#socket = new WebSocket(`${urlOf(member).replace(/^http/i, 'ws')}/live`);
+    const socket = this.#socket = new WebSocket(`${urlOf(member).replace(/^http/i, 'ws')}/live${compresses ? '' : '?uncompressed'}`);
     let parts = '';
     socket.onopen = () => {
       if (signal.aborted) return;
@@ -81,6 +92,22 @@ export class Socket {
     this.#socket.send(`{"id":${id},${fields}}`);
   }
 
+  /**
+   * Like send(), but the requests that the present task and its promises make leave in one message.
+   * @param {number} id
+   * @param {string} fields
+   */
+  sendSoon(id, fields) {
+    if (this.#list.length + fields.length > listLengthMax) this.#flush();
+    if (!this.#list) afterPromises(() => this.#flush());
+    this.#list += `${this.#list ? ',' : ''}{"id":${id},${fields}}`;
+  }
+
+  #flush() {
+    if (this.#list && this.isOpen) this.#socket.send(`[${this.#list}]`);
+    this.#list = '';
+  }
+
   close() {
     this.isOpen = false;
     this.#closing.abort();
@@ -96,6 +123,16 @@ export function socketMessageIn(text) {
   const message = messageIn(text);
   if (!message) throw new Error('its messages are not those of a member');
   return message;
+}
+
+/**
+ * Does the same for a text that may be a list of messages.
+ * @param {string} text
+ * @returns {Message[]}
+ */
+export function socketMessagesIn(text) {
+  const list = text.startsWith('[{') ? parse(text) : undefined;
+  return Array.isArray(list) && list.every(isObject) ? list : [socketMessageIn(text)];
 }
 
 /**

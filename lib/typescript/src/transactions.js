@@ -1,7 +1,7 @@
 // Optimistic transactions (docs/http.md#transactions).
 //
-// Invariant: commit n of a transaction has the request id ID/n, and is sent only after the log has answered commit n - 1 with a
-// conflict. So at most one of them takes effect, and a rerun with the same id finds it.
+// Invariant: commit n of a transaction is sent only after the log has answered commit n - 1 with a conflict. So at most one of them
+// takes effect. If the caller has chosen an id, commit n has the request id ID/n, so that a rerun finds it.
 /** @import { CallOptions, RangeOptions, Rows, SqlValue } from './types.js' */
 import { checkKey, checkStatement } from './arguments.js';
 import { sqlRows, typedRows } from './declared.js';
@@ -17,7 +17,7 @@ const unaskedLengthMax = 8192;
 /**
  * @typedef {object} Requests
  * @property {(body: string, limits: CallOptions) => Promise<unknown>} read
- * @property {(body: string, requestId: string, limits: CallOptions) => Promise<unknown>} commit
+ * @property {(body: string, requestId: string | undefined, limits: CallOptions) => Promise<unknown>} commit
  */
 /** @typedef {{ rows: Parameters<typeof typedRows>[0], basis: string, index: number }} Found */
 
@@ -251,7 +251,7 @@ export class Transacting {
   /**
    * @param {Requests} requests
    * @param {object} options
-   * @param {string} options.requestId
+   * @param {string | undefined} options.requestId
    * @param {boolean} options.isRepeatable the caller has chosen the id, and may have used it before
    * @param {string | undefined} options.compared see comparedFields()
    * @param {number} options.timeoutMs
@@ -322,7 +322,7 @@ export class Transacting {
   async #attempt(run) {
     // A read may open the socket, whose callbacks must not count as a part of the function.
     const attempt = new Attempt((body) => running().run(undefined, () => this.#requests.read(body, this.#limits())));
-    const { isRepeatable, compared } = this.#options;
+    const { isRepeatable } = this.#options;
     const ended = running().run(attempt, async () => {
       const returned = await run(new Transaction(attempt));
       attempt.checkComplete(returned);
@@ -333,7 +333,7 @@ export class Transacting {
     let failure = ending.status === 'rejected' ? { reason: ending.reason } : undefined;
     let sent = null;
     try {
-      if (compared !== undefined && !failure) sent = encodeResult(result);
+      if (!failure) sent = encodeResult(result);
     } catch (reason) {
       // Without the caller's id, only a repetition after OutcomeUnknown needs the result, so it must not block the commit.
       if (isRepeatable) failure = { reason };
@@ -372,12 +372,12 @@ export class Transacting {
     const body = `{"basis":"${attempt.basis}",${compared},${fields}}`;
     for (;;) {
       try {
-        return { stored: await this.#requests.commit(body, `${requestId}/${++this.#commits}`, this.#limits()) };
+        return { stored: await this.#requests.commit(body, requestId && `${requestId}/${++this.#commits}`, this.#limits()) };
       } catch (failure) {
-        if (failure instanceof OutcomeUnknown) throw new OutcomeUnknown(requestId, failure.cause);
+        if (failure instanceof OutcomeUnknown && requestId) throw new OutcomeUnknown(requestId, failure.cause);
         if (!isConflict(failure)) throw failure;
         // A conflict from before this attempt's reads is one that the log remembers of an earlier call.
-        if (Number(failure.data[1]) > attempt.index) return { conflict: failure };
+        if (!requestId || Number(failure.data[1]) > attempt.index) return { conflict: failure };
       }
     }
   }

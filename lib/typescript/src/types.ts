@@ -130,7 +130,8 @@ export interface Request {
   path: string;
   parameters: Record<string, string>;
   body?: string;
-  requestId?: string;
+  /** The id that the caller has chosen. For sending, it becomes a part of the call's turn. */
+  requestId?: string | undefined;
   /** The same request as the fields of a message of /live, if it has that form. */
   fields?: string;
   endsSignIn?: boolean;

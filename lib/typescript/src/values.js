@@ -28,7 +28,12 @@ export function mapValues(object, change) {
  */
 export function untyped(json) {
   if (Array.isArray(json)) return json.map(untyped);
-  return isObject(json) ? bytesIn(json) ?? mapValues(json, untyped) : json;
+  if (!isObject(json)) return json;
+  const bytes = 'base64' in json ? bytesIn(json) : undefined;
+  if (bytes) return bytes;
+  const copy = { ...json };
+  for (const name of Object.keys(copy)) if (typeof copy[name] === 'object') copy[name] = untyped(copy[name]);
+  return copy;
 }
 
 /** @type {Record<Extract<Shape, string>, (json: unknown) => unknown>} */

@@ -23,6 +23,18 @@ export function wait(ms, signal, work) {
 }
 
 /**
+ * Calls the handler once the promises that are settled now have had their turns, also if they lead to further ones. A browser
+ * has no such moment that is free of delay, so there it waits for only a few turns.
+ * @type {(handler: () => void) => void}
+ */
+export const afterPromises = (handler) => {
+  const { process } = /** @type {{ process?: { nextTick?(handler: () => void): void } }} */ (globalThis);
+  let turnsLeft = 16;
+  const turn = () => process?.nextTick ? process.nextTick(handler) : --turnsLeft > 0 ? queueMicrotask(turn) : handler();
+  queueMicrotask(turn);
+};
+
+/**
  * The pause after all members have failed this often. It is random, so that clients do not return together.
  * @param {number} rounds
  */

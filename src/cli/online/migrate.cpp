@@ -129,8 +129,7 @@ void add_migrate(Program& program) {
       ->excludes("--dry-run");
   subcommand
       .add_option("--rows-per-second", args.rows_per_second,
-                  "the pace of a step while other commands run. By default, an index build adapts to the load, and "
-                  "other steps visit about 4000")
+                  "the pace of a step while other commands run. By default, it follows the load")
       ->option_text("N")
       ->transform(whole_number(1, UINT32_MAX));
 }

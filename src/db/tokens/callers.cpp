@@ -154,16 +154,22 @@ Result<state::CallerName> detail::Callers::admit(const model::Caller& caller, co
   return state::CallerName{caller.name(), token->id, is_confined, caller.token_->secret};
 }
 
-std::string detail::Callers::own_request_id(const model::Caller& caller, const std::string& id) {
-  // A route makes the ids of visitors, and those already differ from all others.
-  if (caller.name() == model::visitor) return id;
-  if (caller.name().empty() || id.empty() || id.size() > state::request_id_bytes_max) return id;
+static std::string own_request_name(const model::Caller& caller, std::string_view id) {
+  if (id.empty() || id.size() > state::request_id_bytes_max) return std::string(id);
   const bool fits = caller.name().size() + 1 + id.size() <= state::request_id_bytes_max;
   if (state::CallerParts::of(caller.name()).user) {
     const std::string whole = fmt::format("{}\t{}", caller.name(), id);  // a user's name may contain `/`, but no tab
     return fits ? whole : ":" + detail::sha256(whole);
   }
-  return fmt::format("{}{}{}", caller.name(), fits ? '/' : '#', fits ? id : detail::sha256(id));
+  return fmt::format("{}{}{}", caller.name(), fits ? '/' : '#', fits ? std::string(id) : detail::sha256(id));
+}
+
+std::string detail::Callers::own_request_id(const model::Caller& caller, const std::string& id) {
+  // A route makes the ids of visitors, and those already differ from all others.
+  if (caller.name().empty() || caller.name() == model::visitor) return id;
+  // Each caller has sessions of its own, so only a name needs the prefix.
+  const std::string_view name = state::RequestParts::of(id).name;
+  return id.substr(0, id.size() - name.size()) + own_request_name(caller, name);
 }
 
 void model::authenticate_token(DB& db, std::string_view token, CompletionOf<model::Caller> done) {

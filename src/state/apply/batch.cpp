@@ -69,9 +69,10 @@ Error over_budget(std::string_view command, const ReadBudget& budget) {
                   command, budget.rows, budget.bytes)};
 }
 
-/// Whether the caller has given the call a request id.
-bool is_named(const CommandPayload& payload) {
-  return !payload.request.is_timer() && !payload.request.id.empty();
+/// Whether a client may send the call again after this error. Its later calls must then not run before it.
+bool keeps_its_turn(const CommandPayload& payload, const Error& error) {
+  return error == Errc::session_full || error == Errc::timeout || error == Errc::unknown_command ||
+         (payload.caller.secret && model::is_unknown_token(error));
 }
 
 }  // namespace
@@ -87,7 +88,8 @@ Batch::Batch(BatchTxn::Open txn, const Parts& parts, const Applied& before)
       before_(before.index),
       txn_(std::move(txn)),
       state_(*txn_, parts.catalog, parts.database.environment()),
-      applied_(before) {
+      applied_(before),
+      clients_(rows(), parts.effects) {
   if (parts.changes != nullptr) parts.changes->cut(0);
   state_.record_to(parts.changes);
   if (parts.effects != nullptr) parts.effects->clear();
@@ -138,6 +140,7 @@ Result<BatchStep> Batch::run(std::span<const raft::Entry> entries) {
     result_hash_ = 0;
     stored_result_ = nullptr;
     stored_caveat_ = {};
+    is_in_turn_ = false;
     if (entry.type != raft::EntryType::command) features_.reset();
     if (parts_.effects != nullptr) parts_.effects->begin_entry();
     // Only commands depend on the program, so the other entries simply run again.
@@ -307,7 +310,10 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
     if (code == MDB_NOTFOUND) return answer(fail(Errc::not_found, "this timer was cancelled, or has run already"));
     if (code != 0) return fail(lmdb::error_of(code, "end a timer"));
   }
-  if (is_named(payload)) {
+  auto held_back = payload.request.turn ? clients_.refusal(payload, time_of(entry)) : std::nullopt;
+  if (!held_back) return fail(held_back.error());
+  is_in_turn_ = payload.request.turn && !*held_back;
+  if (payload.request.is_remembered()) {
     auto before = ended_before(entry);
     if (!before) return fail(before.error());
     if (*before) {
@@ -316,6 +322,8 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
       return finish(entry, std::move(**before));
     }
   }
+  // A client learns in one round of all its calls that the voters cannot run yet.
+  if (*held_back) return finish(entry, {fail(too_early ? **refusal : **held_back)});
   if (suspended) return execute(*command, entry, suspended_error(payload.name));
   if (is_disputed) return execute(*command, entry, disputed_error(payload.name, entry.index));
   if (!*refusal && parts_.safeguards.skipped.contains(id_of(entry))) {
@@ -366,22 +374,33 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
     if (auto kept = keep_failed_timer(entry, ending->result.error()); !kept) return fail(kept.error());
   }
   if (ending->result) stored_caveat_ = state_.findings().caveat;
-  if (is_named(payload) && (ending->result || !leaves_request_open(payload, ending->result.error(), rules_))) {
-    const int code =
-        parts_.requests.store(rows(), payload, entry.index, time_of(entry), ending->result, ending->replicated_text);
-    if (code != 0) return fail(lmdb::error_of(code, "remember a request"));
-  }
-  finish(entry, std::move(*ending));
+  if (const int code = remember(entry, *ending); code != 0) return fail(lmdb::error_of(code, "remember a request"));
+  if (auto finished = finish(entry, std::move(*ending)); !finished) return finished;
   // Only a retry can contradict a result. It needs a request id, and gets the result only if that was small enough to be kept.
-  if (is_named(payload) && stored_result_ != nullptr && stored_result_->code == 0 &&
+  if (payload.request.is_remembered() && stored_result_ != nullptr && stored_result_->code == 0 &&
       !earlier::is_applied_unconfirmed(entry))
     result_hash_ = hash_of_result(stored_result_->bytes);
   add_caveat(outcomes_.back(), stored_caveat_);
   return BatchStep::done;
 }
 
+/// Stores the result for repetitions of the request. Returns LMDB's code.
+int Batch::remember(const raft::Entry& entry, const Ending& ending) {
+  const CommandPayload& call = parts_.command;
+  if (!call.request.is_remembered() || (!ending.result && leaves_request_open(call, ending.result.error(), rules_)))
+    return 0;
+  if (call.request.in_session() != nullptr)
+    return clients_.store(call, time_of(entry), StoredResult::of(0, ending.result, ending.replicated_text));
+  return parts_.requests.store(rows(), call, entry.index, time_of(entry), ending.result, ending.replicated_text);
+}
+
 /// Stores the result in the caller's session, and answers the call.
-BatchStep Batch::finish(const raft::Entry& entry, Ending ending) {
+Result<BatchStep> Batch::finish(const raft::Entry& entry, Ending ending) {
+  if (is_in_turn_ && (ending.result || !keeps_its_turn(parts_.command, ending.result.error()))) {
+    if (const int code = clients_.end_turn(parts_.command, time_of(entry), ending.result, ending.replicated_text);
+        code != 0)
+      return fail(lmdb::error_of(code, "change the session of a client"));
+  }
   const CallId& call = parts_.command.call;
   if (!ending.result && ending.result.error() == Errc::session_full) {
     answer(call, entry, parts_.sessions.refuse_full(call));
@@ -446,9 +465,15 @@ void Batch::note_version(std::string_view command, const VersionInUse& newest) {
   record(EffectOp::Kind::version, command_label(command, newest.version));
 }
 
-/// The result of an earlier call of the same request; nullopt if there was none. Requires: the request has a name.
-Result<std::optional<Ending>> Batch::ended_before(const raft::Entry& entry) const {
-  auto known = parts_.requests.find(rows(), parts_.command, time_of(entry), rules_);
+/// The result of an earlier call of the same request; nullopt if there was none. Requires: the request is remembered.
+Result<std::optional<Result<Bytes>>> Batch::first_result(const raft::Entry& entry, const EntryRules& rules) {
+  const CommandPayload& call = parts_.command;
+  return call.request.in_session() != nullptr ? clients_.find(call, time_of(entry), rules)
+                                              : parts_.requests.find(rows(), call, time_of(entry), rules);
+}
+
+Result<std::optional<Ending>> Batch::ended_before(const raft::Entry& entry) {
+  auto known = first_result(entry, rules_);
   if (!known) return fail(known.error());
   if (!*known) return std::optional<Ending>();
   Ending ending{std::move(**known)};
@@ -583,6 +608,7 @@ Result<void> Batch::write_rows() {
   FLOTILLA_ASSERT(applied_.index > before_);
   const Rows rows = this->rows();
   int code = parts_.sessions.write(rows);
+  if (code == 0) code = clients_.write();
   if (code == 0) code = state_.write_checksums();
   if (code == 0) {
     const std::size_t count =

@@ -25,6 +25,7 @@
 #include "state/apply/redo_log.hpp"
 #include "state/apply/replay_check.hpp"
 #include "state/apply/safeguards.hpp"
+#include "state/rows/client_sessions.hpp"
 #include "state/rows/requests.hpp"
 #include "state/rows/sessions.hpp"
 #include "state/rows/voter_shapes.hpp"
@@ -149,14 +150,16 @@ class Batch {
   Result<BatchStep> apply_command(const raft::Entry& entry);
   void restore_answer();
   Result<BatchStep> execute(const CommandFn& command, const raft::Entry& entry, const std::optional<Error>& refusal);
-  BatchStep finish(const raft::Entry& entry, Ending ending);
+  Result<BatchStep> finish(const raft::Entry& entry, Ending ending);
+  int remember(const raft::Entry& entry, const Ending& ending);
   Result<std::optional<Error>> judge_call(const CommandFn& command, const raft::Entry& entry);
   static void add_caveat(Outcome& outcome, std::string_view caveat);
   int end_timer(std::string_view id);
   int keep_timer();
   Result<void> keep_failed_timer(const raft::Entry& entry, const Error& error);
   void note_version(std::string_view command, const VersionInUse& newest);
-  Result<std::optional<Ending>> ended_before(const raft::Entry& entry) const;
+  Result<std::optional<Result<Bytes>>> first_result(const raft::Entry& entry, const EntryRules& rules);
+  Result<std::optional<Ending>> ended_before(const raft::Entry& entry);
   Result<Ending> call(const CommandFn& command, const raft::Entry& entry);
   Result<void> check_result(const Bytes& result) const;
   Result<bool> asks_too_much(const raft::Entry& entry, std::size_t copied_bytes) const;
@@ -185,6 +188,8 @@ class Batch {
   BatchTxn::Open txn_;
   detail::WriteTxnState state_;  // destroyed before txn_, because its cursors must close first
   Applied applied_;
+  ClientSessions clients_;
+  bool is_in_turn_ = false;  ///< the entry that runs is a call for which its client's session waits
   bool configuration_changed_ = false;
   bool versions_changed_ = false;
   bool decided_changed_ = false;

@@ -35,10 +35,10 @@ Result<BatchStep> Batch::redo_from_journal(const raft::Entry& entry) {
 /// The record of a retry has copied the result of the first call, which the majority may have corrected since.
 Result<Bytes> Batch::result_to_redo(const raft::Entry& entry, const RedoRecord& record) {
   const RequestName& request = parts_.command.request;
-  const bool is_retry = !request.id.empty() && !request.is_timer() && record.result_code == 0 &&
-                        record.result_hash == 0 && !earlier::is_applied_unconfirmed(entry);
+  const bool is_retry = request.is_remembered() && record.result_code == 0 && record.result_hash == 0 &&
+                        !earlier::is_applied_unconfirmed(entry);
   if (!is_retry) return Bytes(record.result_bytes);
-  const auto first = parts_.requests.find(rows(), parts_.command, time_of(entry), EntryRules());
+  const auto first = first_result(entry, EntryRules());
   if (!first) return fail(first.error());
   const Bytes recorded(record.result_bytes);
   return first->value_or(recorded).value_or(recorded);
@@ -123,6 +123,7 @@ Result<void> Batch::redo(const raft::Entry& entry, const EffectOp& op) {
       if (!request || op.key.empty() || op.key.size() > request_id_bytes_max) break;
       return row_written(parts_.requests.put(rows(), op.key, *request, time_of(entry)));
     }
+    case EffectOp::Kind::client_call: return row_written(clients_.redo(op, time_of(entry)));
     case EffectOp::Kind::version: {
       const CommandLabel label = parse_label(op.key);
       note_version(label.name, {label.version, entry.index});

@@ -15,6 +15,7 @@
 #include "flotilla/detail/cause.hpp"
 #include "state/copies/stored_tree.hpp"
 #include "state/rows/checksums.hpp"
+#include "state/rows/client_sessions.hpp"
 #include "state/rows/requests.hpp"
 #include "state/rows/rows.hpp"
 #include "state/rows/sessions.hpp"
@@ -31,6 +32,8 @@ bool is_sound_row(std::string_view key, std::string_view value) {
   if (key.starts_with(node_prefix)) return id_of_key(key, node_prefix) && decode_node(value);
   if (key.starts_with(table_prefix)) return decode_table(value).has_value();
   if (key.starts_with(named_prefix)) return key.size() > named_key(0, {}).size() && decode_request(value);
+  if (key.starts_with(client_prefix)) return ClientSession::is_key(key) && ClientSession::decode(value);
+  if (key.starts_with(client_expiry_prefix)) return key.size() >= client_expiry_prefix.size() + sizeof(ClientSessionId);
   if (key == request_index_key) return RequestIndex::Head::decode(value).has_value();
   if (key.starts_with(signature_prefix)) return decode_signature_row(value).has_value();
   if (key.starts_with(timer_prefix)) return is_sound_timer(key, value);

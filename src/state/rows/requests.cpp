@@ -19,17 +19,6 @@ namespace {
 
 constexpr std::uint64_t never = std::numeric_limits<std::uint64_t>::max();
 
-std::uint64_t hash_of(const CommandPayload& command) {
-  // The rerun of a transaction has other reads and writes, so only its label counts.
-  if (is_transaction_command(command.name) && !command.args.empty())
-    return ~XXH3_64bits(command.args[0].data(), command.args[0].size());
-  if (command.caller.name == model::visitor) {  // the ids that 1.3 has remembered for visitors cover no caller
-    const std::string content = encode_content(command.name, command.args);
-    return XXH3_64bits(content.data(), content.size());
-  }
-  return XXH3_64bits(command.content.data(), command.content.size());
-}
-
 /// Whether a commit has had no effect, for another reason than a conflict.
 bool is_plain_failure(const Error& error) {
   return error != Errc::already_applied && !detail::fields_of_error(error, detail::Conflict::error_name);
@@ -42,8 +31,39 @@ Error earlier_failure() {
                              "an earlier commit with this request id has failed, and has had no effect");
 }
 
-/// A row whose key was damaged keeps its place, so a search for the right key ends beside it. Returns lmdb::wrong_row then, and
-/// otherwise MDB_NOTFOUND or another code of LMDB.
+}  // namespace
+
+std::uint64_t hash_of_content(const CommandPayload& command) {
+  // The rerun of a transaction has other reads and writes, so only its label counts.
+  if (is_transaction_command(command.name) && !command.args.empty())
+    return ~XXH3_64bits(command.args[0].data(), command.args[0].size());
+  if (command.caller.name == model::visitor) {  // the ids that 1.3 has remembered for visitors cover no caller
+    const std::string content = encode_content(command.name, command.args);
+    return XXH3_64bits(content.data(), content.size());
+  }
+  return XXH3_64bits(command.content.data(), command.content.size());
+}
+
+Result<Bytes> repeated_result(std::uint64_t content, const StoredResult& stored, const CommandPayload& command,
+                              const EntryRules& rules) {
+  if (content != hash_of_content(command)) {
+    return fail(
+        Errc::invalid_argument,
+        "this request id was already used for another command or other arguments; "
+        "nothing was changed. If this is a retry, the earlier call has run, so do not use a new id. To get its "
+        "result, send exactly the same bytes, through the same interface. A different or corrected request needs "
+        "a new id");
+  }
+  Result<Bytes> result = stored.result();
+  if (rules.passes_failed_commits && is_transaction_command(command.name) && !result &&
+      is_plain_failure(result.error()))
+    return fail(earlier_failure());
+  // Without a token, these can only be the words of the application.
+  if (!result && command.caller.name.empty() && model::is_denied(result.error()))
+    result = fail(result.error().errc(), result.error().message(), {});
+  return result;
+}
+
 int check_neighbors(const Rows& rows, std::string_view key) {
   StoredRow previous;
   int code = rows.get_previous(key, previous);
@@ -55,8 +75,6 @@ int check_neighbors(const Rows& rows, std::string_view key) {
   });
   return code != 0 ? code : is_damaged ? lmdb::wrong_row : MDB_NOTFOUND;
 }
-
-}  // namespace
 
 std::string encode(const Request& request) {
   std::string out;
@@ -128,22 +146,7 @@ Result<std::optional<Result<Bytes>>> Requests::find(const Rows& rows, const Comm
     if (!command.request.is_late_at(time)) return std::optional<Result<Bytes>>();
     return std::optional<Result<Bytes>>(fail(Errc::timeout, "the command reached the log too late, and did not run"));
   }
-  if (before->content != hash_of(command)) {
-    return std::optional<Result<Bytes>>(
-        fail(Errc::invalid_argument,
-             "this request id was already used for another command or other arguments; "
-             "nothing was changed. If this is a retry, the earlier call has run, so do not use a new id. To get its "
-             "result, send exactly the same bytes, through the same interface. A different or corrected request needs "
-             "a new id"));
-  }
-  Result<Bytes> result = before->result.result();
-  if (rules.passes_failed_commits && is_transaction_command(command.name) && !result &&
-      is_plain_failure(result.error()))
-    return std::optional<Result<Bytes>>(fail(earlier_failure()));
-  // Without a token, these can only be the words of the application.
-  if (!result && command.caller.name.empty() && model::is_denied(result.error()))
-    result = fail(result.error().errc(), result.error().message(), {});
-  return std::optional(std::move(result));
+  return std::optional(repeated_result(before->content, before->result, command, rules));
 }
 
 int Requests::store(const Rows& rows, const CommandPayload& command, Index index, std::uint64_t time,
@@ -151,7 +154,7 @@ int Requests::store(const Rows& rows, const CommandPayload& command, Index index
   FLOTILLA_ASSERT(!command.request.id.empty());
   const std::uint64_t expires =
       std::max(command.request.memory < never - time ? time + command.request.memory : never, command.request.until);
-  const Request request{expires, index, hash_of(command), StoredResult::of(0, result, replicated_text)};
+  const Request request{expires, index, hash_of_content(command), StoredResult::of(0, result, replicated_text)};
   return insert(rows, command.request.id, request);
 }
 

@@ -41,6 +41,15 @@ struct Request {
 std::string encode(const Request& request);
 std::optional<Request> decode_request(std::string_view bytes);
 
+/// A repetition must have the same hash.
+std::uint64_t hash_of_content(const CommandPayload& command);
+/// Returns the answer to a call that repeats a request with this hash and this result.
+Result<Bytes> repeated_result(std::uint64_t content, const StoredResult& stored, const CommandPayload& command,
+                              const EntryRules& rules);
+/// A row whose key was damaged keeps its place, so a search for the right key ends beside it. Returns lmdb::wrong_row then, and
+/// otherwise MDB_NOTFOUND or another code of LMDB.
+int check_neighbors(const Rows& rows, std::string_view key);
+
 class Requests {
  public:
   /// Largest number of expired requests that are removed for each applied entry. An entry adds at most one, so a

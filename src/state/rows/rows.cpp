@@ -59,7 +59,8 @@ std::string request_chunk_key(std::uint64_t last_hash) {
 }
 
 bool is_request_row(std::string_view key) {
-  constexpr std::array prefixes{named_prefix, request_log_prefix, request_chunk_prefix};
+  constexpr std::array prefixes{named_prefix,  request_log_prefix,   request_chunk_prefix,
+                                client_prefix, client_expiry_prefix, client_quota_prefix};
   return std::ranges::any_of(prefixes, [key](std::string_view prefix) { return key.starts_with(prefix); });
 }
 

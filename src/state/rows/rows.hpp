@@ -35,6 +35,9 @@ inline constexpr std::string_view request_index_key = "request index";
 inline constexpr std::string_view table_prefix = "table/";
 inline constexpr std::string_view session_prefix = "session/";
 inline constexpr std::string_view node_prefix = "node/";
+inline constexpr std::string_view client_prefix = "client/";
+inline constexpr std::string_view client_expiry_prefix = "client expiry/";
+inline constexpr std::string_view client_quota_prefix = "client quota/";
 inline constexpr std::string_view named_prefix = "named/";
 inline constexpr std::string_view request_log_prefix = "named log/";
 inline constexpr std::string_view request_chunk_prefix = "named chunk/";
@@ -54,7 +57,7 @@ std::string node_key(NodeId node_id);
 std::string named_key(std::uint64_t expires, std::string_view id);
 std::string request_log_key(std::uint64_t merges, std::uint64_t number);
 std::string request_chunk_key(std::uint64_t last_hash);
-/// Whether this is one of the rows that there are for each request.
+/// Whether this is one of the rows that there are for each request or client.
 bool is_request_row(std::string_view key);
 std::string signature_key(std::uint64_t id);
 /// These keys sort in the order in which timers are due. `number` distinguishes the timers that one entry began.

@@ -31,7 +31,7 @@ bool take_op(std::string_view& bytes, EffectOp& op) {
   const std::uint32_t value_bytes = in.u32();
   op.key = in.raw(key_bytes);
   op.value = in.raw(value_bytes);
-  if (!in.ok() || op.kind < EffectOp::Kind::put || op.kind > EffectOp::Kind::session) return false;
+  if (!in.ok() || op.kind < EffectOp::Kind::put || op.kind > EffectOp::Kind::client_call) return false;
   if (op.kind == EffectOp::Kind::select) {
     if (op.key.size() != 1 || static_cast<unsigned char>(op.key[0]) > 1) return false;
     op.table = op.value;

@@ -35,6 +35,7 @@ struct EffectOp {
     version,
     configuration,
     session,
+    client_call,  ///< see ClientSessions
   };
   Kind kind = Kind::put;
   std::string_view key;

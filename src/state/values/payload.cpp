@@ -89,6 +89,54 @@ bool decode_caller(std::string_view bytes, CallerName& caller) {
   return in.ok() && kind <= 1 && !caller.name.empty();
 }
 
+// These bits say which numbers of a client follow the fields of a request.
+constexpr std::uint8_t has_turn = 1;
+constexpr std::uint8_t has_after = 2;
+constexpr std::uint8_t has_repeats = 4;
+
+template <class Out>
+void append_request(BasicEncoder<Out>& encoder, const RequestName& request) {
+  const auto& [id, memory, until, turn, repeats] = request;
+  if (id.empty() && !turn && !repeats) return;
+  encoder.bytes(id).u64(memory);
+  if (until != 0 || turn || repeats) encoder.u64(until);
+  if (!turn && !repeats) return;
+  encoder.u8((turn ? has_turn : 0) | (turn && turn->after ? has_after : 0) | (repeats ? has_repeats : 0));
+  if (turn) encoder.raw(turn->call.session.view()).u64(turn->call.number).u64(turn->answered_below);
+  if (turn && turn->after) encoder.u64(*turn->after);
+  if (repeats) encoder.raw(repeats->session.view()).u64(repeats->number);
+}
+
+/// Lets an encoder count its bytes.
+struct ByteCount {
+  std::size_t bytes = 0;
+  void append(std::string_view text) { bytes += text.size(); }
+  void append(const char* /*text*/, std::size_t count) { bytes += count; }
+};
+
+ClientCall decode_client_call(Decoder& in) {
+  const std::string_view session = in.raw(sizeof(ClientSessionId));
+  return in.ok() ? ClientCall{ClientSessionId::of(session), in.u64()} : ClientCall();
+}
+
+/// Returns false if it is malformed.
+bool decode_request_name(Decoder& in, RequestName& request) {
+  request.id = in.bytes();
+  request.memory = in.u64();
+  if (!in.ok() || request.id.size() > request_id_bytes_max) return false;
+  if (in.done()) return !request.id.empty();
+  request.until = in.u64();
+  if (request.is_timer()) return false;
+  if (in.done()) return !request.id.empty() && request.until != 0;
+  const std::uint8_t parts = in.u8();
+  if ((parts & has_turn) != 0) {
+    request.turn = ClientTurn{decode_client_call(in), in.u64()};
+    if ((parts & has_after) != 0) request.turn->after = in.u64();
+  }
+  if ((parts & has_repeats) != 0) request.repeats = decode_client_call(in);
+  return in.done() && parts < 2 * has_repeats && (request.repeats ? request.id.empty() : request.turn.has_value());
+}
+
 }  // namespace
 
 std::size_t encoded_command_bytes(std::string_view name, std::span<const std::string_view> args,
@@ -98,9 +146,10 @@ std::size_t encoded_command_bytes(std::string_view name, std::span<const std::st
   if (!caller.name.empty())
     bytes += envelope_name.size() + envelope_args * length_bytes + caller_head_bytes + caller.name.size();
   for (const std::string_view arg : args) bytes += length_bytes + arg.size();
-  if (!request.id.empty()) bytes += length_bytes + request.id.size() + sizeof request.memory;
-  if (!request.id.empty() && request.until != 0) bytes += sizeof request.until;
-  return bytes;
+  ByteCount tail;
+  BasicEncoder counter(tail);
+  append_request(counter, request);
+  return bytes + tail.bytes;
 }
 
 SharedBytes encode_command(const CallId& call, std::uint64_t acknowledged_below, std::string_view name,
@@ -117,8 +166,7 @@ SharedBytes encode_command(const CallId& call, std::uint64_t acknowledged_below,
       encoder.bytes(signature_name).u32(2).bytes(caller.signature).u32(static_cast<std::uint32_t>(body_bytes));
     if (caller.secret) encode_secret(encoder, *caller.secret, body_bytes - secret_head_bytes);
     append_content(encoder, name, args, caller);
-    if (!request.id.empty()) encoder.bytes(request.id).u64(request.memory);
-    if (!request.id.empty() && request.until != 0) encoder.u64(request.until);
+    append_request(encoder, request);
     FLOTILLA_ASSERT(out.end() == to + bytes);
   });
 }
@@ -163,13 +211,7 @@ bool decode_command(std::string_view payload, CommandPayload& command) {
   command.request = {};
   if (in.done()) return true;
   command.content = body.substr(0, body.size() - in.remaining());
-  command.request.id = in.bytes();
-  command.request.memory = in.u64();
-  if (in.ok() && !in.done()) {
-    command.request.until = in.u64();
-    if (command.request.until == 0 || command.request.is_timer()) return false;
-  }
-  return in.done() && !command.request.id.empty() && command.request.id.size() <= request_id_bytes_max;
+  return decode_request_name(in, command.request);
 }
 
 std::optional<CommandPayload> decode_command(std::string_view payload) {

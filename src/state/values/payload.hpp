@@ -15,6 +15,7 @@
 #include "flotilla/error.hpp"
 #include "flotilla/types.hpp"
 #include "raft/entry.hpp"
+#include "state/values/client_call.hpp"
 
 namespace flotilla::state {
 
@@ -33,6 +34,15 @@ struct RequestName {
   /// If it is not 0, the command runs only in an entry with an earlier log time, and the request is remembered until
   /// then. So a copy of the call cannot run again, however late it arrives.
   std::uint64_t until = 0;
+  std::optional<ClientTurn> turn = {};
+  std::optional<ClientCall> repeats = {};  ///< only if `id` is empty
+
+  /// The call as which a client's session remembers this request; nullptr if none does.
+  const ClientCall* in_session() const noexcept {
+    return repeats ? &*repeats : turn && id.empty() ? &turn->call : nullptr;
+  }
+  /// Whether a repetition gets the result of the first call.
+  bool is_remembered() const noexcept { return (!id.empty() && memory != 0) || in_session() != nullptr; }
   bool is_timer() const noexcept { return !id.empty() && memory == 0; }
   bool is_late_at(std::uint64_t time) const noexcept { return until != 0 && until <= time; }
 };
@@ -61,7 +71,8 @@ struct CommandPayload {
   std::string_view name;
   std::vector<std::string_view> args;
   RequestName request;
-  std::string_view content;  ///< name and arguments as they are encoded; only set if the request has a name
+  std::string_view
+      content;  ///< name and arguments as they are encoded; only set for a timer or a request that is remembered
   CallerName caller = {};
   bool has_strict_wrapper = false;  ///< FORMAT.md#entries-of-earlier-releases
 };

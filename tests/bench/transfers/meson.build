@@ -1,0 +1,1 @@
+executable('bank', 'bank.cpp', dependencies: flotilla_dep, kwargs: bench)
