@@ -7,8 +7,8 @@ libdir = get_option('libdir')
 
 # No public header includes these, which tests/api/headers.py checks.
 unneeded_headers = []
-foreach name : ['access', 'address_timeout', 'applied_time', 'catalog_view', 'cause', 'entry_rules', 'failed_timer', 'hex', 'host',
-  'redis_restore', 'row_files', 'running_entry', 'running_query', 'runtime_types', 'sha', 'sql_file', 'stream_limits',
+foreach name : ['access', 'address_timeout', 'applied_time', 'background_lists', 'catalog_view', 'cause', 'entry_rules',
+  'failed_timer', 'hex', 'host', 'redis_restore', 'row_files', 'running_entry', 'running_query', 'runtime_types', 'sha', 'sql_file', 'stream_limits',
   'thread', 'unicode', 'value_text']
   unneeded_headers += 'detail' / name + '.hpp'
 endforeach
@@ -61,8 +61,18 @@ if with_servers
   installed_targets = [flotilla_core_lib, flotilla_lib, flotilla_c_lib, flotilla_testing_lib, flotilla_shared,
     flotilla_c_shared, flotilla_program]
 
+  # pkg-config passes on the include paths of private requirements too, which would hide a program's own version of Lua.
+  required = []
+  lua_libraries = []
+  foreach name : needed
+    if name.startswith('lua')
+      lua_libraries += run_command(find_program('pkg-config'), '--static', '--libs', name, check: true).stdout().split()
+    else
+      required += name
+    endif
+  endforeach
   pkg.generate(name: 'flotilla', version: version, description: 'An embedded, replicated, programmable database, for C++',
-    libraries: [flotilla_shared, '-pthread'], libraries_private: iconv_dep, requires_private: needed,
+    libraries: [flotilla_shared, '-pthread'], libraries_private: [iconv_dep, lua_libraries], requires_private: required,
     extra_cflags: arithmetic_args + ['-pthread', '-DFLOTILLA_LINKS_WHOLE'])
   pkg.generate(name: 'flotilla-c', version: version, description: 'An embedded, replicated, programmable database, for C',
     libraries: ['-L${libdir}', '-lflotilla-c'], libraries_private: ['-lstdc++', '-lm'], requires_private: 'flotilla',

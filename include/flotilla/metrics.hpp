@@ -14,14 +14,16 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "flotilla/error.hpp"
+#include "flotilla/types.hpp"
 
 namespace flotilla {
 
-/// Durations measured since the database was opened. The percentiles p50, p99 and p999 are at most an eighth too high
-/// and never too low.
+/// Durations measured since the database was opened. The percentiles p50, p99 and p999 cover only the last 30 to 60 seconds, so that
+/// they show a new problem. They are at most an eighth too high and never too low.
 struct Distribution {
   std::uint64_t count = 0;  ///< number of measurements
   std::chrono::nanoseconds sum{0};
@@ -29,13 +31,14 @@ struct Distribution {
   std::chrono::nanoseconds p99{0};
   std::chrono::nanoseconds p999{0};
   std::chrono::nanoseconds longest{0};
+  std::uint64_t recent_count = 0;  ///< the measurements that the percentiles cover. Without any, those are 0
 
   std::chrono::nanoseconds mean() const noexcept {
     return count == 0 ? std::chrono::nanoseconds(0) : sum / static_cast<std::int64_t>(count);
   }
 };
 
-/// Sizes measured since the database was opened. The percentiles are at most an eighth too high and never too low.
+/// Sizes measured since the database was opened. The percentiles are as in a Distribution.
 struct Sizes {
   std::uint64_t count = 0;  ///< number of measurements
   std::uint64_t sum = 0;
@@ -53,6 +56,7 @@ struct Recent {
   std::uint64_t applied_entries = 0;     ///< log entries applied, whichever member was called
   std::uint64_t reads = 0;               ///< as in Metrics
   std::uint64_t linearizable_reads = 0;  ///< as in Metrics
+  std::chrono::nanoseconds sync_p99{0};  ///< of the log's syncs; 0 if there was none
 };
 
 /// Calls that failed for the same reason.
@@ -101,11 +105,36 @@ struct Metrics {
   struct Failure {
     std::string kind;
     std::string name;
-    std::chrono::milliseconds time{0};  ///< since 1970, by the clock of this machine
+    std::chrono::milliseconds time{0};  ///< since 1970. A command has the time of its log entry
     std::string error;                  ///< the name of a typed error or of an Errc, or an HTTP status
     std::uint64_t index = 0;            ///< the log entry of a command; otherwise 0
   };
   std::vector<Failure> recent_failures;  ///< at most 50, the newest first
+
+  /// Something that this member has seen happen to itself or to another one.
+  struct Event {
+    enum class Kind : std::uint8_t {
+      started,     ///< `number` is its Status::incarnation
+      leads,       ///< `number` is the term
+      leaderless,  ///< it has begun to know no leader, for two seconds or longer
+      silent,      ///< it has stopped answering the leader, for two seconds or longer
+      answers,     ///< it answers the leader again
+      joined,
+      removed,
+      snapshot,  ///< it has installed one
+    };
+    Kind kind = Kind::started;
+    Address member;
+    std::uint64_t number = 0;
+    std::chrono::milliseconds age{0};  ///< unlike a time, this does not depend on the machine's clock
+  };
+  std::vector<Event> events;  ///< at most 50, the newest first
+
+  /// The highest Recent::sync_p99 in each ten seconds of the last ten minutes, the oldest first.
+  std::vector<std::chrono::nanoseconds> sync_history;
 };
+
+/// The name of the enumerator, such as "silent".
+std::string_view to_string(Metrics::Event::Kind kind) noexcept;
 
 }  // namespace flotilla

@@ -59,7 +59,8 @@ struct Keys {
 
   std::vector<detail::FieldAt> fields() const {
     std::vector<detail::FieldAt> all;
-    for (const Column& column : columns) all.push_back(column.is_folded ? detail::FieldAt() : column.at);
+    for (const auto& [type, at, is_folded] : columns)
+      all.push_back(is_folded ? detail::FieldAt{.is_of_key = at.is_of_key, .folded_position = at.position} : at);
     return all;
   }
 
@@ -169,7 +170,7 @@ class PartReader {
     const std::string meaning = encoding::meaning_of(keys.type());
     table_.indexes.push_back({name, encoding::without_notes(meaning), part.find("unique").has_value(),
                               keys.outer.empty() && !keys.is_sparse, part.flag("dropped"), nullptr, false, meaning,
-                              keys.fields()});
+                              keys.fields(), keys.is_sparse});
     of_indexes.emplace_back([keys](const Fields& fields, std::vector<Bytes>& out) { keys.add(fields, false, out); });
   }
 

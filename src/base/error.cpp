@@ -5,6 +5,7 @@
 #include "base/advice.hpp"
 #include "flotilla/detail/cause.hpp"
 #include "flotilla/event.hpp"
+#include "flotilla/metrics.hpp"
 #include "flotilla/selection.hpp"
 #include "flotilla/status.hpp"
 
@@ -218,6 +219,21 @@ std::string Status::Step::description() const {
     case Kind::recheck: return "apply the rule " + table + "." + name + " again";
   }
   return "change the table " + table;
+}
+
+std::string_view to_string(Metrics::Event::Kind kind) noexcept {
+  using enum Metrics::Event::Kind;
+  switch (kind) {
+    case started: return "started";
+    case leads: return "leads";
+    case leaderless: return "leaderless";
+    case silent: return "silent";
+    case answers: return "answers";
+    case joined: return "joined";
+    case removed: return "removed";
+    case snapshot: return "snapshot";
+  }
+  return "?";
 }
 
 std::string_view to_string(Unwritten unwritten) noexcept {

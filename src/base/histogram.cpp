@@ -5,6 +5,11 @@
 
 namespace flotilla {
 
+void Histogram::Period::begin(std::uint64_t period) noexcept {
+  for (Counter& bucket : buckets) bucket.store(0, std::memory_order_relaxed);
+  number.store(period, std::memory_order_release);
+}
+
 Histogram::Counts Histogram::counts() const {
   Counts counts;
   for (std::size_t i = 0; i < bucket_count; ++i) counts[i] = buckets_[i].load(std::memory_order_relaxed);
@@ -22,10 +27,17 @@ Duration Histogram::percentile(const Counts& counts, double part) {
   return {};
 }
 
-Distribution Histogram::distribution() const {
-  const Counts counts = this->counts();
+Distribution Histogram::distribution(std::uint64_t period) const {
+  Counts counts{};
+  for (const Period& one : periods_) {
+    const std::uint64_t number = one.number.load(std::memory_order_acquire);
+    if (number != period && number + 1 != period) continue;
+    for (std::size_t i = 0; i < bucket_count; ++i) counts[i] += one.buckets[i].load(std::memory_order_relaxed);
+  }
+  const Counts all = this->counts();
   Distribution known;
-  known.count = std::accumulate(counts.begin(), counts.end(), std::uint64_t{0});
+  known.count = std::accumulate(all.begin(), all.end(), std::uint64_t{0});
+  known.recent_count = std::accumulate(counts.begin(), counts.end(), std::uint64_t{0});
   known.sum = Duration(static_cast<std::int64_t>(sum_.load(std::memory_order_relaxed)));
   known.longest = Duration(static_cast<std::int64_t>(longest_.load(std::memory_order_relaxed)));
   known.p50 = std::min(percentile(counts, 0.5), known.longest);

@@ -6,6 +6,7 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <ctime>
 
 #include "base/executor.hpp"
 #include "flotilla/metrics.hpp"
@@ -22,22 +23,38 @@ class Histogram {
   /// How many values each range has.
   using Counts = std::array<std::uint64_t, bucket_count>;
 
+  /// Percentiles cover the present period and the one before it. If the clock jumps, they merely begin anew.
+  static constexpr std::time_t period_seconds = 30;
+  /// std::time() is by far the cheapest clock, and each command needs it several times.
+  static std::uint64_t present_period() noexcept { return std::time(nullptr) / period_seconds; }
+
   /// Thread: any, but only one at a time.
-  void add(Duration time) noexcept {
+  void add(Duration time, std::uint64_t period = present_period()) noexcept {
     const std::uint64_t nanoseconds = time.count() < 0 ? 0 : static_cast<std::uint64_t>(time.count());
-    increase(buckets_[bucket_of(nanoseconds)], 1);
+    const std::size_t bucket = bucket_of(nanoseconds);
+    Period& present = periods_[period % periods_.size()];
+    if (present.number.load(std::memory_order_relaxed) != period) present.begin(period);
+    increase(present.buckets[bucket], 1);
+    increase(buckets_[bucket], 1);
     increase(sum_, nanoseconds);
     if (nanoseconds > longest_.load(std::memory_order_relaxed)) longest_.store(nanoseconds, std::memory_order_relaxed);
   }
   /// Thread: any. A value that is being added at the same time may be counted only in part.
-  Distribution distribution() const;
-  /// Thread: any.
+  Distribution distribution(std::uint64_t period = present_period()) const;
+  /// Since the start. Thread: any.
   Counts counts() const;
   /// Returns the upper end of the range in which this part of the values lies; 0 if there are no values.
   static Duration percentile(const Counts& counts, double part);
 
  private:
   using Counter = std::atomic<std::uint64_t>;
+
+  struct Period {
+    void begin(std::uint64_t period) noexcept;
+
+    Counter number{0};
+    std::array<Counter, bucket_count> buckets{};
+  };
 
   static void increase(Counter& counter, std::uint64_t by) noexcept {
     counter.store(counter.load(std::memory_order_relaxed) + by, std::memory_order_relaxed);
@@ -57,6 +74,7 @@ class Histogram {
   }
 
   std::array<Counter, bucket_count> buckets_{};
+  std::array<Period, 2> periods_{};
   Counter sum_{0};
   Counter longest_{0};
 };

@@ -256,6 +256,7 @@ void visit_fields(T& distribution, Visit&& visit) {
   visit("p99", distribution.p99);
   visit("p999", distribution.p999);
   visit("longest", distribution.longest);
+  visit("recent_count", distribution.recent_count);
 }
 
 template <Is<Sizes> T, class Visit>
@@ -276,6 +277,7 @@ void visit_fields(T& recent, Visit&& visit) {
   visit("applied_entries", recent.applied_entries);
   visit("reads", recent.reads);
   visit("linearizable_reads", recent.linearizable_reads);
+  visit("sync_p99", recent.sync_p99);
 }
 
 template <Is<FailedCalls> T, class Visit>
@@ -301,6 +303,14 @@ void visit_fields(T& failure, Visit&& visit) {
   visit("index", failure.index);
 }
 
+template <Is<Metrics::Event> T, class Visit>
+void visit_fields(T& event, Visit&& visit) {
+  visit("kind", event.kind);
+  visit("member", event.member);
+  visit("number", event.number);
+  visit("age", event.age);
+}
+
 template <Is<Metrics> T, class Visit>
 void visit_fields(T& metrics, Visit&& visit) {
   visit("queue", metrics.queue);
@@ -323,6 +333,8 @@ void visit_fields(T& metrics, Visit&& visit) {
   visit("last_ten_seconds", metrics.last_ten_seconds);
   visit("calls", metrics.calls);
   visit("recent_failures", metrics.recent_failures);
+  visit("events", metrics.events);
+  visit("sync_history", metrics.sync_history);
 }
 
 template <Is<TableContent> T, class Visit>

@@ -44,7 +44,8 @@ std::string to_json(const T& value) {
   } else if constexpr (std::is_same_v<T, NodeId>) {
     return fmt::format("\"{:016x}\"", value.value);
   } else if constexpr (std::is_same_v<T, Role> || std::is_same_v<T, Unwritten> ||
-                       std::is_same_v<T, Status::Step::Kind> || std::is_same_v<T, Status::Step::State>) {
+                       std::is_same_v<T, Status::Step::Kind> || std::is_same_v<T, Status::Step::State> ||
+                       std::is_same_v<T, Metrics::Event::Kind>) {
     return encoding::json_text(to_string(value));
   } else if constexpr (std::is_same_v<T, Errc>) {
     return encoding::json_text(Error(value).message());

@@ -100,7 +100,8 @@ void TableDeclaration::add_index(const TypedIndex& index, std::initializer_list<
                      .add_keys = {},
                      .is_log_structured = index.is_log_structured,
                      .key_meaning = meaning_text(*index.key),
-                     .fields = fields});
+                     .fields = fields,
+                     .is_sparse = index.is_sparse});
   if (index.is_only_named) return;
   indexes.back().add_keys = keys_of_part(add_keys_, false, index.name);
 }

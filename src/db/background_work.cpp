@@ -4,14 +4,30 @@
 #include <optional>
 #include <string>
 
+#include "flotilla/detail/background_lists.hpp"
 #include "flotilla/detail/hex.hpp"
 #include "state/access/permissions.hpp"
 #include "state/apply/jobs.hpp"
 #include "state/rows/failed_timers.hpp"
 #include "state/rows/timers.hpp"
 #include "state/txn/database.hpp"
+#include "state/txn/txn_state.hpp"
 
 namespace flotilla::db {
+namespace {
+
+/// Adds nothing for the table's own row.
+void add_job(const state::Rows& rows, const KeyValue& pair, std::vector<Status::Job>& jobs) {
+  const auto id = static_cast<std::int64_t>(state::id_of_key(pair.first, {}).value_or(0));
+  state::JobRow row;
+  if (id == 0 || !decode_value(pair.second, row)) return;
+  const std::string timer = state::tagged_timer_id(row.due, state::tag_of(state::TimerOwner::job, id));
+  Status::Job& job = jobs.emplace_back(id, std::move(row.command), row.rows_done, detail::hex_of(timer));
+  std::optional<state::TimerFailure> failure;
+  if (state::read_timer_failure(rows, timer, failure) == 0 && failure) job.failure = failure->message;
+}
+
+}  // namespace
 
 // This avoids a ReadTxn, which would make a follower believe that the application reads from it.
 BackgroundWork find_background_work(const state::Store& store) {
@@ -37,16 +53,33 @@ BackgroundWork find_background_work(const state::Store& store) {
   if (work.job_count == 0) return work;
   const state::Rows rows(stored, database->environment().reserved());
   const int code = pairs.each(jobs->second.dbi, {}, [&](const KeyValue& pair) {
-    const auto id = static_cast<std::int64_t>(state::id_of_key(pair.first, {}).value_or(0));
-    state::JobRow row;
-    if (id == 0 || !decode_value(pair.second, row)) return true;
-    const std::string timer = state::tagged_timer_id(row.due, state::tag_of(state::TimerOwner::job, id));
-    Status::Job& job = work.jobs.emplace_back(id, std::move(row.command), row.rows_done, detail::hex_of(timer));
-    std::optional<state::TimerFailure> failure;
-    if (state::read_timer_failure(rows, timer, failure) == 0 && failure) job.failure = failure->message;
+    add_job(rows, pair, work.jobs);
     return work.jobs.size() < listed_jobs_max;
   });
   return code == 0 ? work : BackgroundWork();
 }
 
 }  // namespace flotilla::db
+
+namespace flotilla::detail {
+
+BackgroundPage<Status::Job> list_jobs(const ReadTxn& txn, std::int64_t after, std::size_t count_max) {
+  const Table jobs = txn.table(state::jobs_table);
+  BackgroundPage<Status::Job> page{.total = std::max<std::uint64_t>(jobs.size(), 1) - 1};
+  const std::string first = state::id_key({}, static_cast<std::uint64_t>(after) + 1);
+  for (const auto& [key, value] : jobs.range(first, std::nullopt)) {
+    if (page.items.size() == count_max) break;
+    db::add_job(ReadTxnState::of(txn).rows(), {key, value}, page.items);
+  }
+  return page;
+}
+
+std::uint64_t count_timers(const ReadTxn& txn, std::uint64_t count_max) {
+  ReadTxnState& reader = ReadTxnState::of(txn);
+  std::uint64_t count = 0;
+  if (const int code = state::count_timers(reader.rows(), count_max, count); code != 0)
+    reader.fault(code, "count the timers");
+  return count;
+}
+
+}  // namespace flotilla::detail

@@ -113,6 +113,10 @@ Result<JsonCall> Host::command_from_words(const model::Function& command, const 
   return db.json_callers().read(FunctionKind::command, command, parse, {}, db.nodes()->signatures);
 }
 
+const Declarations& Host::declarations() const {
+  return DbAccess::impl_of(db_)->declarations();
+}
+
 std::chrono::milliseconds Host::request_memory() const {
   return DbAccess::impl_of(db_)->options().request_memory;
 }

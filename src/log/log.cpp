@@ -534,12 +534,12 @@ std::uint64_t Log::bytes() const {
   return impl_->segments.bytes();
 }
 
-Distribution Log::write_times() const {
-  return impl_->write_time.distribution();
+const Histogram& Log::write_times() const {
+  return impl_->write_time;
 }
 
-Distribution Log::sync_times() const {
-  return impl_->sync_time.distribution();
+const Histogram& Log::sync_times() const {
+  return impl_->sync_time;
 }
 
 }  // namespace flotilla::log

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "base/digest_at.hpp"
+#include "base/histogram.hpp"
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
-#include "flotilla/metrics.hpp"
 #include "flotilla/types.hpp"
 #include "log/log_options.hpp"
 #include "raft/entry.hpp"
@@ -115,8 +115,8 @@ class Log {
   /// Disk space of all segments.
   std::uint64_t bytes() const;
   /// How long it took to encode and write a block, and to sync it. Thread: any.
-  Distribution write_times() const;
-  Distribution sync_times() const;
+  const Histogram& write_times() const;
+  const Histogram& sync_times() const;
 
   /// Removes the whole segments whose entries are all below `first`. Other entries below `first` may remain.
   /// It keeps the `trailing` entries before `first`, too, but no more segments than are needed for `trailing.bytes`.

@@ -207,7 +207,8 @@ void Assembly::publish_slowly() {
     return Recently::Totals{.commands = applying_.applier().command_times(),
                             .applied_entries = applying_.applier().entries(),
                             .reads = context_.data_dir.store().databases().reads(),
-                            .linearizable_reads = requests_.linearizable_reads()};
+                            .linearizable_reads = requests_.linearizable_reads(),
+                            .syncs = driver_.log_writer().sync_times()};
   });
 }
 
@@ -225,7 +226,7 @@ Metrics Assembly::metrics() const {
   driver_.report(metrics);
   applying_.report(metrics);
   requests_.report(metrics);
-  reporting_.recently().report(metrics);
+  reporting_.report(metrics);
   metrics.reads = context_.data_dir.store().databases().reads();
   return metrics;
 }

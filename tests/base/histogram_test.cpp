@@ -40,4 +40,19 @@ TEST_CASE("a histogram accepts no values, zero, negative and very long times") {
   CHECK(histogram.distribution().p999 <= 100h);
 }
 
+TEST_CASE("percentiles forget what is older than the previous period") {
+  Histogram histogram;
+  for (int i = 0; i < 14'000; ++i) histogram.add(1ms, 100);
+  histogram.add(300ms, 101);
+  CHECK(histogram.distribution(101).p99 < 2ms);
+  CHECK(histogram.distribution(102).p50 == 300ms);
+  CHECK(histogram.distribution(103).recent_count == 0);
+  histogram.add(5ms, 104);  // in the place of period 100
+  const Distribution later = histogram.distribution(104);
+  CHECK(later.recent_count == 1);
+  CHECK(later.p50 >= 5ms);
+  CHECK(later.count == 14'002);
+  CHECK(later.longest == 300ms);
+}
+
 TEST_SUITE_END();

@@ -25,8 +25,8 @@ GUARDED_ROUTES = set('''
     / /backup /batch /batch/commit /batch/read /commands /commands/{name} /consumers /consumers/{name}
     /consumers/{name}/acknowledge /consumers/{name}/events /consumers/{name}/reset /members /members/{id}
     /members/{id}/promote /members/{id}/replace /metrics /openapi.json /queries/{name} /schema /sign-in /sign-ins
-    /sign-ins/{user} /sql /status /status/caller /status/calls /status/events /status/files/{name} /status/tables
-    /status/tables/{table?} /status/timers /tables /tables/{table?}/{key?} /tables/{table?}/{key} /tables/{table}
+    /sign-ins/{user} /sql /status /status/caller /status/calls /status/declarations /status/events
+    /status/files/{name} /status/timers /tables /tables/{table?}/{key?} /tables/{table?}/{key} /tables/{table}
     /transfer'''.split())
 SECRET, CERTIFICATE = ['--secret', 'secret'], ['--certificate', 'member.pem', '--key', 'member.key']
 # The options; who gets in without a credential over HTTP and Redis; and who does on the protocols of members

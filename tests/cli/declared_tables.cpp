@@ -8,12 +8,14 @@
 //   numbered is `indexes` with a layout that turns "city3" into 3, and without the commands for users
 //   moved    likewise renames `users` to `people`, turns the key 7 into "user7", and refuses negative keys
 //   renamed  has no indexes, calls the city of a user `town`, and gives `relocate` other parameters
-//   timers   has commands that start timers
+//   timers   has commands that start timers, jobs and leases, and one whose writes differ between members
 //   values   has tables with UUIDs, decimals, enumerations and times, and a sequence
 //   uploads  has a query with blobs and patches
 //   cents    has prices as integers, and `amounts` has them as decimals
 //   company  has tables with rules; `misruled` changes two of them, as it must not
 // With CORRECTABLE in the environment, the program adds model::correctable().
+#include <unistd.h>
+
 #include <chrono>
 #include <cstdlib>
 #include <limits>
@@ -273,6 +275,22 @@ void add_leases(Commands& commands) {
   });
 }
 
+/// What an operator finds after an incident.
+void add_trouble(Commands& commands) {
+  commands.add(Command<void()>{"stamp"},
+               [](WriteTxn& txn) { txn.table("stamps").put("process", std::to_string(::getpid())); });
+  static constexpr Command<void(model::LeaseId)> release{"release"};
+  commands.add(model::leases).add(release, [](WriteTxn&, model::LeaseId) {});
+  commands.add(Command<void(int)>{"grant_many"}, [](WriteTxn& txn, int count) {
+    for (; count > 0; --count) model::grant_lease(txn, std::chrono::hours(1), release);
+  });
+  commands.add(model::Job<int>{"sweep"}, [](WriteTxn&, std::size_t, int& step) -> model::Progress {
+    if (++step > 1) throw model::Rejected(Errc::invalid_argument, "the broom is broken");
+    return {.rows = 7};
+  });
+  commands.add(model::Feature{"tidy"});
+}
+
 /// While its timer runs, a step keeps to its pace. A negative pause ends it.
 void add_ticks(Commands& commands) {
   commands.add("tick", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
@@ -313,6 +331,7 @@ int main(int count, char** arguments) {
   add_ticks(commands);
   if (is_version("leases")) add_leases(commands);
   if (is_version("timers")) add_plans(commands);
+  if (is_version("timers")) add_trouble(commands);
   commands.add(things, words)
       .add(model::import_into(things))
       .add(model::import_into(words))

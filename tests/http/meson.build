@@ -14,7 +14,7 @@ test('watchers', executable('test_watchers', 'watchers_test.cpp', dependencies: 
 # In a browser. Nothing else runs beside it, because the page must notice silence within seconds.
 test('page', find_program('../page/run.sh'),
   env: program + {'DECLARED_TABLES': declared_tables.full_path(), 'AUCTION': ladder['auction'].full_path(),
-    'TEST_APT': 'chromium', 'TEST_NPM': 'tests/page tests/javascript tests/react'},
+    'TEST_APT': 'chromium strace', 'TEST_NPM': 'tests/page tests/javascript tests/react'},
   depends: [flotilla_program, declared_tables, ladder['auction']], suite: ['system', 'release'], timeout: 900, is_parallel: false, priority: -1)
 test('typescript_client', find_program('../typescript/run.sh'), args: 'remote_test.mjs', env: program + {'AUCTION': ladder['auction'].full_path(),
     'TEST_NPM': 'tests/typescript'},

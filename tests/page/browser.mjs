@@ -1,4 +1,4 @@
-// Pages in a real browser. SHOTS=DIRECTORY keeps a picture of every state.
+// Pages in a real browser. SHOTS=DIRECTORY keeps pictures of every state, wide and narrow, light and dark.
 // PAGE_FILES=DIRECTORY takes the console's scripts and styles from there, so that a change to them needs no build.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -41,8 +41,19 @@ export const closeBrowser = async () => (await browser)?.close();
 
 export const text = async (page, selector) => (await page.locator(selector).innerText()).replace(/\s+/g, ' ').trim();
 
+async function keepPictures(page, state) {
+  const size = page.viewportSize();
+  for (const width of [360, 1280]) {
+    for (const colorScheme of ['dark', 'light']) {
+      await Promise.all([page.setViewportSize({ width, height: 800 }), page.emulateMedia({ colorScheme })]);
+      await page.screenshot({ path: `${process.env.SHOTS}/${state}-${width}-${colorScheme}.png`, fullPage: true });
+    }
+  }
+  await Promise.all([page.setViewportSize(size), page.emulateMedia({ colorScheme: page.look.split('-')[1] })]);
+}
+
 export async function looksGood(page, state) {
-  if (process.env.SHOTS) await page.screenshot({ path: `${process.env.SHOTS}/${state}-${page.look}.png`, fullPage: true });
+  if (process.env.SHOTS) await keepPictures(page, state);
   const sideways = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
   assert.ok(sideways <= 0, `${page.look} scrolls sideways by ${sideways} pixels`);
   const found = await page.evaluate(`${axe}; axe.run(document).then(({ violations }) =>

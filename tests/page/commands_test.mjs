@@ -72,7 +72,7 @@ test('a second click, Enter, a reload, the history and a link run nothing', asyn
   await page.getByRole('button', { name: 'Run command' }).click({ force: true });
   await press(page, 'Prepare another call');
   for (const name of ['total', 'note']) await field(name).press('Enter');
-  await shows(page, '#outcome', ['']);
+  await shows(page, '#result', [count + 1]);
   await press(page, 'Run command');
   await shows(page, '#result', [count + 2]);
   await page.reload();

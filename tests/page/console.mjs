@@ -1,6 +1,8 @@
 // What the tests of the console share.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { looksGood, text } from './browser.mjs';
 import { Cluster, eventually } from './cluster.mjs';
 
@@ -8,8 +10,8 @@ export const desktop = ['desktop', 'light'];
 
 /// Members of tests/cli/declared_tables.cpp in one of its versions.
 export class Application extends Cluster {
-  constructor(version) {
-    super(process.env.DECLARED_TABLES, { VERSION: version });
+  constructor(version, served = process.env.DECLARED_TABLES) {
+    super(served, { VERSION: version });
   }
   async start(count = 1, words = []) {
     await super.start(count, words);
@@ -21,9 +23,44 @@ export class Application extends Cluster {
     const env = { ...process.env, FLOTILLA: this.members.map(({ address }) => address).join(',') };
     return execFileSync(process.env.FLOTILLA_PROGRAM, words, { env, input, encoding: 'utf8', stdio: 'pipe' }).trim();
   }
+  /// Runs a command that the page suggests in a shell that knows nothing of this cluster.
+  async runAsWritten(locator) {
+    const env = { PATH: `${dirname(process.env.FLOTILLA_PROGRAM)}:${process.env.PATH}` };
+    const command = await locator.innerText();
+    assert.match(command, / -c 127\.0\.0\.1:\d+$/); // or it would ask the default address
+    return execFileSync('sh', ['-c', command], { env, encoding: 'utf8', stdio: 'pipe' });
+  }
   /// `rows` are pairs of a key and a value.
   load(table, rows) {
     this.run(['import', table, '-'], rows.map(([key, value]) => `${JSON.stringify({ key, value })}\n`).join(''));
+  }
+}
+
+/// Members of `flotilla` itself, with a table file.
+export class Warehouse extends Application {
+  tables = {
+    suppliers: {
+      key: 'uuid',
+      row: { name: 'text', logo: 'blob', codes: 'list(u8)', city: 'optional(text)', street: 'optional(text)' },
+      parts: { by_name: { unique: ['name'], ignore_case: true }, by_place: { index: ['city', 'street'], sparse: true } },
+    },
+    deliveries: {
+      key: { region: 'text', day: 'date' },
+      row: { supplier: 'uuid', price: 'decimal(2)' },
+      parts: { by_supplier: { reference: ['supplier'], target: 'suppliers' }, turnover: { total: ['region'], sum: ['price'] } },
+    },
+  };
+  #file = join(this.directory, 'tables.json');
+
+  constructor() {
+    super('', process.env.FLOTILLA_PROGRAM);
+  }
+  writeTables() {
+    writeFileSync(this.#file, JSON.stringify(this.tables));
+  }
+  start(count) {
+    this.writeTables();
+    return super.start(count, ['--tables', this.#file]);
   }
 }
 

@@ -11,8 +11,8 @@ const looks = [['desktop', 'light'], ['narrow', 'dark'], ['desktop', 'dark'], ['
 
 const cluster = new Cluster();
 
-// Both say how long a member has been silent, but not at the same moment.
-const timeless = (words) => words.replace(/\d+ s ago/g, 'N s ago').replaceAll('`', '').replace(/\s+/g, ' ').trim();
+// Both say how long a member has been silent, but not at the same moment. The page's commands also name its member.
+const timeless = (words) => words.replace(/\d+ s ago/g, 'N s ago').replaceAll('`', '').replace(/ -c [\d.:]+/g, '').replace(/\s+/g, ' ').trim();
 
 /// The page must say the same as `flotilla status`.
 function verdict({ condition, voters, working, may_fail, problems }) {

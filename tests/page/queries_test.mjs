@@ -65,6 +65,15 @@ test('the form shows the types of the parameters, and a page leads to the next o
   await shows(page, column(2), [11]);
 });
 
+test('a live result names its arguments, also after the form has got others', async () => {
+  await run(page, 'history', '2');
+  await page.getByLabel('Follow live').check();
+  await page.getByLabel('Argument 1').fill('1');
+  await says(page, '#outcome', /^Live. The result for \[2,""\] as of/);
+  await visit(page, 'queries?name=history&args=[1,""]&live=yes');
+  await says(page, '#outcome', /comes from a link/);
+});
+
 test('a large argument arrives exactly', async () => {
   const request = page.waitForRequest(/\/queries\/history/);
   await run(page, 'history', `${large}`);

@@ -212,9 +212,9 @@ test('the schema has the fields, indexes and rules, and leads to a total', async
   await press(people, 'people 120');
   for (const line of [
     /key i32 key team text boss i32\? pay i64/,
-    /Indexes.*by_team text/,
+    /Indexes.*by_team team text/,
     /is_paid A check/,
-    /by_team Refers to teams, and is removed with it/,
+    /by_team Refers to teams by team, and is removed with it/,
     /Referred to by.*teams by_head/,
   ])
     await says(people, 'article', line);

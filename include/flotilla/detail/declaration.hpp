@@ -78,6 +78,7 @@ struct FormatDeclaration {
 struct FieldAt {
   int position = -1;  ///< among the fields of the row or the key; -1 if the part computes its value
   bool is_of_key = false;
+  int folded_position = -1;  ///< of the field, if the part only folds its case
 };
 
 /// Receives the keys of one row in the indexes and rules of its table. Each index and rule is offered in the order of its
@@ -109,6 +110,7 @@ struct IndexDeclaration {
   bool is_log_structured = false;
   std::string key_meaning = {};
   std::vector<FieldAt> fields = {};  ///< one for each part
+  bool is_sparse = false;
 };
 
 // These enumerators are stored by their numbers.
@@ -171,6 +173,7 @@ struct TypedIndex {
   bool is_dropped;
   bool is_log_structured;
   bool is_only_named;  ///< to be dropped
+  bool is_sparse;
 };
 
 /// Its functions are not inline, because a program would have to compile them in every source that uses a table.

@@ -30,6 +30,9 @@ FieldAt field_of([[maybe_unused]] const Part& part) {
       const auto owner = Owner();
       return {position_in(owner, std::addressof(owner.*part)), is_of_key};
     }
+  } else if constexpr (requires { typename Part::folds_case; }) {
+    const FieldAt folded = field_of<K, V>(part.part);
+    return {.is_of_key = folded.is_of_key, .folded_position = folded.position};
   }
   return {};
 }

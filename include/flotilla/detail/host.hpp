@@ -91,6 +91,8 @@ class Host {
   void log(LogLevel level, std::string_view line) const;
   /// Returns Options::request_memory, which clients that retry must know.
   std::chrono::milliseconds request_memory() const;
+  /// Returns what the program has declared besides its functions, such as its tables.
+  const Declarations& declarations() const;
 
  private:
   DB& db_;

@@ -41,6 +41,8 @@ struct Conversion<FoldedText> {
 
 template <class F>
 struct FoldedPart {
+  using folds_case = void;
+
   F part;
 
   template <class K, class V>

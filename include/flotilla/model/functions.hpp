@@ -53,7 +53,7 @@ struct Function {
 struct Functions {
   std::vector<Function> commands;
   std::vector<Function> queries;
-  std::uint64_t entry_bytes_max = 0;  ///< the option of the member that has answered; 0 before version 1.2
+  std::uint64_t entry_bytes_max = 0;  ///< the option of the member that has answered
 };
 
 /// These return the functions that the caller, or the client's token, may call.

@@ -50,7 +50,8 @@ void describe_index(TableDeclaration& table, const model::IndexOf<Unique, F...>&
                      .has_one_per_row = !HasManyKeys<KeysOfIndex<Index, K, V>> && !index.is_sparse,
                      .is_dropped = index.is_dropped,
                      .is_log_structured = index.is_log_structured,
-                     .is_only_named = std::is_same_v<Index, NamedIndex>},
+                     .is_only_named = std::is_same_v<Index, NamedIndex>,
+                     .is_sparse = index.is_sparse},
                     {field_of<K, V>(std::get<I>(index.parts))...});
   }
   (std::index_sequence_for<F...>());

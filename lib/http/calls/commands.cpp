@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/detail/cause.hpp"
 #include "flotilla/model/function_json.hpp"
 #include "http/calls/queries.hpp"
 #include "http/exchange/exchange.hpp"
@@ -60,6 +61,19 @@ Reply command_reply(const Exchange& exchange, const model::Function& function, c
   return reply;
 }
 
+/// Whether the call has failed for good. Any other error of a retry says nothing about earlier attempts.
+bool is_commands_own(const Error& error) {
+  const bool has_its_code = error == Errc::command_failed || error == Errc::invalid_argument ||
+                            error == Errc::not_found || error == Errc::too_many_tables;
+  return has_its_code && !model::is_denied(error) && !detail::cause_of(error).has(detail::Cause::other_types);
+}
+
+Reply failure_reply(const Exchange& exchange, const Error& error) {
+  Reply reply = make_reply(detail::Host(exchange.db).for_caller(exchange.caller, error));
+  exchange.set_index(reply);
+  return reply;
+}
+
 }  // namespace
 
 asio::awaitable<void> answer_commands(Exchange& exchange) {
@@ -72,8 +86,8 @@ asio::awaitable<void> answer_commands(Exchange& exchange) {
   if (!call) co_return co_await exchange.send(call.error());
   call->options.signature = std::exchange(call->options, call_options(exchange)).signature;
   const Result<Bytes> result = co_await async_command(exchange.db, std::move(*call), use_awaitable);
-  if (!result) co_return co_await exchange.send(result.error());
-  Reply reply = command_reply(exchange, *function, *result);
+  if (!result && !is_commands_own(result.error())) co_return co_await exchange.send(result.error());
+  Reply reply = result ? command_reply(exchange, *function, *result) : failure_reply(exchange, result.error());
   co_await exchange.send(std::move(reply));
 }
 

@@ -35,7 +35,8 @@ class Exposition {
     const auto seconds = [](std::chrono::nanoseconds time) { return std::chrono::duration<double>(time).count(); };
     for (const auto& [quantile, time] :
          {std::pair("0.5", measured.p50), std::pair("0.99", measured.p99), std::pair("0.999", measured.p999)}) {
-      text_ += fmt::format("{}{{{},quantile=\"{}\"}} {}\n", name, labels, quantile, seconds(time));
+      const std::string value = measured.recent_count == 0 ? "NaN" : fmt::to_string(seconds(time));
+      text_ += fmt::format("{}{{{},quantile=\"{}\"}} {}\n", name, labels, quantile, value);
     }
     text_ +=
         fmt::format("{0}_sum{{{1}}} {2}\n{0}_count{{{1}}} {3}\n", name, labels, seconds(measured.sum), measured.count);
@@ -224,7 +225,7 @@ std::string prometheus(const Status& status, const Metrics& metrics) {
   out.counter("flotilla_linearizable_reads_total", "Linearizable reads.", metrics.linearizable_reads);
   out.counter("flotilla_slow_commands_total", "Commands that ran for a second or longer.", metrics.slow_commands);
   constexpr std::string_view stages = "flotilla_stage_seconds";
-  out.begin_summary(stages, "Time that commands take on this member, stage by stage.");
+  out.begin_summary(stages, "Time that commands take on this member, stage by stage. Quantiles cover the last minute.");
   out.summary(stages, "queue", metrics.queue);
   out.summary(stages, "log_wait", metrics.log_wait);
   out.summary(stages, "log_write", metrics.log_write);
@@ -234,7 +235,8 @@ std::string prometheus(const Status& status, const Metrics& metrics) {
   out.summary(stages, "apply", metrics.apply);
   out.summary(stages, "completion", metrics.completion);
   out.summary(stages, "command", metrics.command);
-  out.call_times("flotilla_call_seconds", "Time of each command, query and route on this member.", metrics);
+  out.call_times("flotilla_call_seconds",
+                 "Time of each command, query and route on this member. Quantiles cover the last minute.", metrics);
   out.call_failures("flotilla_call_failures_total", "Failures of each command, query and route on this member.",
                     metrics);
   return out.take();

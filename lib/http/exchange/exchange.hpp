@@ -198,7 +198,7 @@ asio::awaitable<void> answer_page_caller(Exchange& exchange);
 asio::awaitable<void> answer_page_events(Exchange& exchange);
 asio::awaitable<void> answer_page_calls(Exchange& exchange);
 asio::awaitable<void> answer_page_timers(Exchange& exchange);
-asio::awaitable<void> answer_page_tables(Exchange& exchange);
+asio::awaitable<void> answer_page_declarations(Exchange& exchange);
 
 /// Returns the verdict that the status page would show now, or nullptr if asking the members takes longer than `patience`.
 asio::awaitable<std::shared_ptr<const Health>> observe_health(Exchange& exchange, std::chrono::seconds patience);

@@ -89,7 +89,6 @@ class Route {
 namespace {
 
 constexpr RouteAccess sees_status = RouteAccess::monitor("see the status");
-constexpr RouteAccess sees_tables = RouteAccess::administer("see all tables");
 constexpr RouteAccess changes_members = RouteAccess::administer("change the members");
 
 constexpr std::array all_routes{
@@ -134,8 +133,7 @@ constexpr std::array all_routes{
     Route("GET, HEAD", "/status/events", sees_status, answer_page_events),
     Route("GET, HEAD", "/status/calls", RouteAccess::monitor("see the metrics"), answer_page_calls),
     Route("GET, HEAD", "/status/timers", RouteAccess::administer("list the timers"), answer_page_timers),
-    Route("GET, HEAD", "/status/tables", sees_tables, answer_page_tables),
-    Route("GET, HEAD", "/status/tables/{table?}", sees_tables, answer_page_tables),
+    Route("GET, HEAD", "/status/declarations", RouteAccess::any_token(), answer_page_declarations),
 };
 
 asio::awaitable<void> answer_without_route(Exchange& exchange) {

@@ -1,11 +1,15 @@
 // The files of the console, and what it must know about its caller.
 #include <algorithm>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "flotilla/detail/host.hpp"
 #include "http/exchange/exchange.hpp"
+#include "http/page/page.hpp"
 #include "http/page/page_text.hpp"
 
 namespace flotilla::http {
@@ -25,11 +29,24 @@ Reply console_file(std::string_view name) {
 }
 
 Reply console_caller(const Exchange& exchange, const ReadTxn& txn) {
-  const bool may_run_sql = exchange.caller.check(txn, {model::Permission::Kind::query, detail::sql_query}).has_value();
+  using Kind = model::Permission::Kind;
+  const auto may = [&](const model::Permission& wanted) { return exchange.caller.check(txn, wanted).has_value(); };
+  const Status status = exchange.db.status();
+  const bool may_monitor = may({Kind::monitor});
+  std::vector<std::string> suspended;
+  for (const Status::SuspendedCommand& one : status.suspended_commands) {
+    if (!may({Kind::command, one.command}) ||
+        (!may_monitor && !one.caller.empty() && one.caller != exchange.caller.name()))
+      continue;
+    suspended.push_back(fmt::format(R"({{"command":{},"caller":{}}})", json(one.command), json(one.caller)));
+  }
   return make_reply(
       beast::status::ok, "application/json",
-      fmt::format(R"({{"name":{},"sql":{},"request_memory_ms":{},"heartbeat_ms":{}}})", json(exchange.caller.name()),
-                  may_run_sql, detail::Host(exchange.db).request_memory().count(), exchange.options.heartbeat.count()));
+      fmt::format(
+          R"({{"name":{},"sql":{},"request_memory_ms":{},"heartbeat_ms":{},"member":{},"is_ready":{},"suspended":[{}]}})",
+          json(exchange.caller.name()), may({Kind::query, detail::sql_query}),
+          detail::Host(exchange.db).request_memory().count(), exchange.options.heartbeat.count(),
+          may_monitor ? json(own_address(status)) : "null", status.not_ready.empty(), fmt::join(suspended, ",")));
 }
 
 }  // namespace

@@ -6,18 +6,15 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "flotilla/detail/host.hpp"
-#include "http/tables/typed_rows.hpp"
 
 namespace flotilla::http {
 namespace {
 
 constexpr std::size_t samples_max = 600;
-constexpr std::size_t events_max = 50;
 constexpr std::size_t measured_seconds = 10;
-constexpr std::size_t shown_rows = 20;
-constexpr std::size_t shown_bytes = 4096;  ///< of a value
 
 std::int64_t unix_ms() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
@@ -38,14 +35,18 @@ std::string take_command(std::string& text) {
   return command;
 }
 
+/// A period is longer than a second if the member has stood still.
+std::uint64_t per_second(const Recent& recent, std::uint64_t Recent::*count) {
+  return recent.*count * 1000 / static_cast<std::uint64_t>(std::max<std::int64_t>(recent.time.count(), 1000));
+}
+
 /// `calls`: the commands whose latency counts, if there are any.
-std::string sample_json(std::int64_t time_ms, std::uint64_t writes, std::uint64_t reads, const Recent* calls,
-                        std::string_view syncs) {
+std::string sample_json(std::int64_t time_ms, std::uint64_t writes, std::uint64_t reads, const Recent* calls) {
   const auto latency = [&](std::chrono::nanoseconds Recent::*of) {
     return calls == nullptr || calls->commands == 0 ? std::string("null") : fmt::to_string(microseconds(calls->*of));
   };
-  return fmt::format(R"({{"time_ms":{},"writes":{},"reads":{},"p50_us":{},"p99_us":{},"sync_us":{{{}}}}})", time_ms,
-                     writes, reads, latency(&Recent::p50), latency(&Recent::p99), syncs);
+  return fmt::format(R"({{"time_ms":{},"writes":{},"reads":{},"p50_us":{},"p99_us":{}}})", time_ms, writes, reads,
+                     latency(&Recent::p50), latency(&Recent::p99));
 }
 
 std::string verdict(const Health& health, std::uint64_t entries) {
@@ -70,8 +71,8 @@ std::string verdict(const Health& health, std::uint64_t entries) {
     command = take_command(next);
   } else if (health.members.size() == 1) {
     sentence = "There is one member, so there is no second copy.";
-    next = "To survive the loss of a machine, start two more members:";
-    command = fmt::format("flotilla serve DIR --listen HOST:PORT --join {}", health.members.front().info.address);
+    next = fmt::format("To survive the loss of a machine, start two more members with `--join {}`.",
+                       health.members.front().info.address);
     if (entries == 0) state = "empty";
   }
   for (std::size_t i = health.problems.empty() ? 1 : 0; i < health.notes.size(); ++i)
@@ -84,6 +85,10 @@ std::string member_json(const MemberHealth& member, const Survey::Result& result
   const auto metrics = result.metrics.find(member.info.address);
   const auto number = [](bool known, auto value) { return known ? fmt::to_string(value) : std::string("null"); };
   const bool known = member.status.has_value();
+  const Metrics none;
+  const Metrics& measured = metrics == result.metrics.end() ? none : metrics->second;
+  std::vector<std::int64_t> syncs;
+  for (const std::chrono::nanoseconds sync : measured.sync_history) syncs.push_back(microseconds(sync));
   std::string snapshot = "null";
   for (const MemberHealth& other : health.members) {
     if (!other.status) continue;
@@ -92,24 +97,29 @@ std::string member_json(const MemberHealth& member, const Survey::Result& result
       snapshot = fmt::format(R"({{"bytes":{},"total_bytes":{}}})", transfer.bytes, transfer.total_bytes);
     }
   }
-  return fmt::format(R"({{"address":{},"role":{},"works":{},"behind_entries":{},"sync_p99_us":{},)"
+  return fmt::format(R"({{"address":{},"role":{},"works":{},"behind_entries":{},"sync_p99_us":{},"syncs_us":[{}],)"
                      R"("disk_free_bytes":{},"memory_bytes":{},"snapshot":{},"release":{}}})",
                      json(member.info.address), json(role_of(member)), member.works,
                      number(member.behind.has_value() && role_of(member) != "leader", member.behind.value_or(0)),
-                     number(known && metrics != result.metrics.end(),
-                            metrics == result.metrics.end() ? 0 : microseconds(metrics->second.log_sync.p99)),
-                     number(known, known ? member.status->free_disk_bytes : 0),
+                     number(measured.log_sync.recent_count > 0, microseconds(measured.log_sync.p99)),
+                     fmt::join(syncs, ","), number(known, known ? member.status->free_disk_bytes : 0),
                      number(known, known ? member.status->memory_bytes : 0), snapshot,
                      known ? json(member.status->release) : "null");
 }
 
 }  // namespace
 
+Address own_address(const Status& status) {
+  const auto self = std::ranges::find(status.members, status.node_id, &MemberInfo::id);
+  return self == status.members.end() ? status.listen : self->address;
+}
+
 Observer::Observer(DB& db) : db_(db), survey_(std::in_place, db.client_options()) {
   const std::vector<Recent> history = db.history();
-  std::int64_t time_ms = unix_ms() - 1000 * static_cast<std::int64_t>(history.size());
-  for (const Recent& recent : history) {
-    samples_.push_back(sample_json(time_ms += 1000, recent.applied_entries, recent.reads, &recent, {}));
+  std::int64_t time_ms = unix_ms();
+  for (auto recent = history.rbegin(); recent != history.rend(); time_ms -= recent++->time.count()) {
+    samples_.push_front(sample_json(time_ms, per_second(*recent, &Recent::applied_entries),
+                                    per_second(*recent, &Recent::reads), &*recent));
   }
   thread_ = detail::Thread("flotilla-page", [this] { run(); });
 }
@@ -148,7 +158,7 @@ void Observer::run() {
 void Observer::look() {
   const Survey::Result result = survey_->ask();
   const std::int64_t time_ms = unix_ms();
-  compare(result, time_ms);
+  for (const auto& [address, metrics] : result.metrics) timeline_.take(address, metrics.events, time_ms);
   std::string newest = sample(result, time_ms);
   std::string message = status(result, time_ms, newest);
   const std::lock_guard lock(mutex_);
@@ -157,67 +167,19 @@ void Observer::look() {
   newest_ = {newest_.number + 1, std::move(message), std::make_shared<const Health>(result.health)};
 }
 
-void Observer::tell(std::int64_t time_ms, std::string kind, std::string text, std::string mark) {
-  events_.push_front({time_ms, std::move(kind), std::move(text), std::move(mark)});
-  if (events_.size() > events_max) events_.pop_back();
-}
-
-/// Notices what has happened since the last look.
-void Observer::compare(const Survey::Result& now, std::int64_t time_ms) {
-  const Address leader = now.health.leader ? now.health.leader->address : Address();
-  if (looked_ && !leader.empty() && leader != leader_)
-    tell(time_ms, "leader", leader + " leads now.", leader + " leads");
-  if (!leader.empty()) leader_ = leader;
-  std::map<Address, Seen> seen;
-  for (const MemberHealth& member : now.health.members) {
-    const Address& address = member.info.address;
-    const auto before = seen_.find(address);
-    Seen& here = seen[address];
-    here.works = member.works;
-    if (member.status) {
-      here.incarnation = member.status->incarnation;
-      here.snapshots_installed = member.status->snapshots_installed;
-    } else if (before != seen_.end()) {
-      here.incarnation = before->second.incarnation;
-      here.snapshots_installed = before->second.snapshots_installed;
-    }
-    if (!looked_) continue;
-    if (before == seen_.end()) {
-      tell(time_ms, "member", address + " has joined.", address + " joins");
-      continue;
-    }
-    const bool restarted = member.status && here.incarnation > before->second.incarnation;
-    if (!here.works && before->second.works)
-      tell(time_ms, "silence", address + (member.status ? " does not work." : " does not answer."),
-           address + " silent");
-    if (restarted) tell(time_ms, "restart", address + " has restarted.", address + " restarted");
-    if (here.works && !before->second.works && !restarted) tell(time_ms, "other", address + " answers again.", {});
-    if (here.snapshots_installed > before->second.snapshots_installed && !restarted) {
-      tell(time_ms, "snapshot", address + " has received all data.", address + " snapshot");
-    }
-  }
-  for (const auto& [address, gone] : seen_) {
-    if (looked_ && seen.count(address) == 0) tell(time_ms, "member", address + " was removed.", address + " removed");
-  }
-  seen_ = std::move(seen);
-  looked_ = true;
-}
-
 std::string Observer::sample(const Survey::Result& result, std::int64_t time_ms) const {
   std::uint64_t writes = 0;
   std::uint64_t reads = 0;
   const Recent* busiest = nullptr;
-  std::string syncs;
   for (const auto& [address, metrics] : result.metrics) {
     const Recent& recent = metrics.last_second;
     // Each member applies the commands of all, but one that has just started also applies older ones.
     const bool leads = result.health.leader && result.health.leader->address == address;
-    if (leads) writes = recent.applied_entries;
-    reads += recent.reads;
+    if (leads) writes = per_second(recent, &Recent::applied_entries);
+    reads += per_second(recent, &Recent::reads);
     if (recent.commands > 0 && (busiest == nullptr || recent.commands > busiest->commands)) busiest = &recent;
-    syncs += fmt::format("{}{}:{}", syncs.empty() ? "" : ",", json(address), microseconds(metrics.log_sync.p99));
   }
-  return sample_json(time_ms, writes, reads, busiest, syncs);
+  return sample_json(time_ms, writes, reads, busiest);
 }
 
 /// The mean time of each stage on the leader, over ten seconds. The commit needs a majority, of which the leader's own log
@@ -250,18 +212,12 @@ std::string Observer::status(const Survey::Result& result, std::int64_t time_ms,
   for (const MemberHealth& member : health.members) {
     members += (members.empty() ? "" : ",") + member_json(member, result, health);
   }
-  std::string events;
-  for (const Event& event : events_) {
-    events +=
-        fmt::format(R"({}{{"time_ms":{},"kind":{},"text":{},"mark":{}}})", events.empty() ? "" : ",", event.time_ms,
-                    json(event.kind), json(event.text), event.mark.empty() ? "null" : json(event.mark));
-  }
   const auto txn = detail::Host(db_).read();
   const std::uint64_t tables = txn ? txn->tables().size() : 1;
   return fmt::format(
-      R"({{"time_ms":{},"cluster":{},"here":{},"verdict":{},"sample":{},"members":[{}],"stages":{},"events":[{}]}})",
-      time_ms, json(fmt::format("cluster {:04x}", health.cluster_id.low & 0xffff)), json(db_.status().listen),
-      verdict(health, tables), sample, members, stages(result), events);
+      R"({{"time_ms":{},"cluster":{},"here":{},"verdict":{},"sample":{},"members":[{}],"stages":{},"events":{}}})",
+      time_ms, json(fmt::format("cluster {:04x}", health.cluster_id.low & 0xffff)), json(own_address(db_.status())),
+      verdict(health, tables), sample, members, stages(result), timeline_.to_json());
 }
 
 Observer::Message Observer::newest() const {
@@ -294,73 +250,21 @@ asio::awaitable<void> answer_page_events(Exchange& exchange) {
   std::string text = fmt::format("event: history\ndata: {}\n\n", observer->history());
   co_await exchange.write(std::move(text));
   std::uint64_t sent = 0;
+  auto sent_at = std::chrono::steady_clock::now();
   asio::steady_timer pause(exchange.client.get_executor());
   for (;;) {  // until the client goes
     const Observer::Message newest = observer->newest();
-    if (newest.number != sent) {
+    // A survey waits for silent members. Meanwhile, the page must not take this member for the silent one.
+    if (newest.number != sent || std::chrono::steady_clock::now() - sent_at > std::chrono::milliseconds(1500)) {
+      text = newest.number == sent ? "event: pulse\ndata: {}\n\n"
+                                   : fmt::format("event: status\ndata: {}\n\n", newest.status);
       sent = newest.number;
-      text = fmt::format("event: status\ndata: {}\n\n", newest.status);
+      sent_at = std::chrono::steady_clock::now();
       co_await exchange.write(std::move(text));
     }
     pause.expires_after(std::chrono::milliseconds(200));
     co_await pause.async_wait(use_awaitable);
   }
-}
-
-namespace {
-
-/// Returns the fields that a row of a recorded table has in addition.
-std::string shown_json(const model::JsonRow& row) {
-  std::string value = row.value;
-  std::size_t end = std::min(value.size(), shown_bytes);
-  while (end < value.size() && (value[end] & 0xc0) == 0x80) --end;  // keeps a character of UTF-8 whole
-  if (end < value.size()) value.replace(end, value.size(), "...");
-  if (row.has_previous_layout) value += " (previous layout)";
-  if (!row.error.empty()) value += " error: " + row.error;
-  return fmt::format(R"(,"json":{{"key":"{}","value":"{}"}})", encoding::base64(row.key), encoding::base64(value));
-}
-
-/// While somebody types a key of a recorded table, it is often malformed. No row has such a key.
-model::StoredRange shown_range(const model::RecordedTable* table, const std::string& prefix) {
-  if (table == nullptr || table->has_text_keys() || prefix.empty())
-    return {.low = prefix, .high = encoding::end_of_prefix(prefix)};
-  return table->select(prefix).value_or(model::StoredRange{.high = Bytes()});
-}
-
-Reply shown_tables(const Exchange& exchange, const ReadTxn& txn) {
-  const Target& target = exchange.target;
-  std::string body = "[";
-  if (!target.has_rest) {
-    for (const std::string& name : txn.tables()) {
-      body +=
-          fmt::format(R"({}{{"name":{},"rows":{}}})", body.size() > 1 ? "," : "", json(name), txn.table(name).size());
-    }
-    body += "]";
-    return make_reply(beast::status::ok, "application/json", std::move(body));
-  }
-  std::size_t count = 0;
-  bool more = false;
-  const Result<model::RecordedTable> recorded = typed_table(txn, target.rest);
-  const bool is_typed = target.flag("typed") && !target.rest.empty() && recorded;
-  const model::StoredRange wanted = shown_range(is_typed ? &*recorded : nullptr, target.value("prefix").value_or(""));
-  Range range = txn.table(target.rest).range(wanted.low, wanted.high);
-  for (const auto& [key, value] : range) {
-    more = count == shown_rows;
-    if (more) break;
-    body += fmt::format(R"({}{{"key":"{}","value":"{}"{}}})", count++ > 0 ? "," : "", encoding::base64(key),
-                        encoding::base64(value.substr(0, shown_bytes)),
-                        is_typed ? shown_json(recorded->json(key, value)) : "");
-  }
-  body = fmt::format(R"({{"rows":{}],"more":{}}})", body, more);
-  return make_reply(beast::status::ok, "application/json", std::move(body));
-}
-
-}  // namespace
-
-asio::awaitable<void> answer_page_tables(Exchange& exchange) {
-  Result<ReadTxn> txn = exchange.read();
-  Reply reply = read_reply(exchange, txn, shown_tables);
-  co_await exchange.send(std::move(reply));
 }
 
 std::shared_ptr<const Observer> Page::observe(DB& db) {

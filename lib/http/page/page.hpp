@@ -4,7 +4,6 @@
 #include <condition_variable>
 #include <cstdint>
 #include <deque>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -13,10 +12,14 @@
 #include "flotilla/detail/thread.hpp"
 #include "flotilla/survey.hpp"
 #include "http/exchange/exchange.hpp"
+#include "http/page/timeline.hpp"
 
 namespace flotilla::http {
 
-/// Looks at the cluster once per second, and remembers the last ten minutes. It ends when nobody looks at the page.
+/// Returns the address at which the others reach this member.
+Address own_address(const Status& status);
+
+/// Asks all members once per second, and ends when nobody looks at the page. The members themselves remember what was before.
 /// Thread: any.
 class Observer {
  public:
@@ -37,23 +40,8 @@ class Observer {
   std::string history() const;
 
  private:
-  struct Event {
-    std::int64_t time_ms = 0;
-    std::string kind;
-    std::string text;
-    std::string mark;
-  };
-  /// What the last look has seen of a member.
-  struct Seen {
-    bool works = false;
-    std::uint64_t incarnation = 0;
-    std::uint64_t snapshots_installed = 0;
-  };
-
   void run();
   void look();
-  void compare(const Survey::Result& now, std::int64_t time_ms);
-  void tell(std::int64_t time_ms, std::string kind, std::string text, std::string mark);
   std::string sample(const Survey::Result& result, std::int64_t time_ms) const;
   std::string status(const Survey::Result& result, std::int64_t time_ms, const std::string& sample);
   std::string stages(const Survey::Result& result);
@@ -61,10 +49,7 @@ class Observer {
   DB& db_;
   // Used on the thread only:
   std::optional<Survey> survey_;
-  std::map<Address, Seen> seen_;
-  Address leader_;
-  bool looked_ = false;
-  std::deque<Event> events_;            ///< the newest first
+  Timeline timeline_;
   std::deque<Metrics> leader_metrics_;  ///< of the last ten seconds
   Address measured_;                    ///< the member that they are from
 

@@ -79,7 +79,8 @@ std::string member_table(const Survey::Result& survey) {
     const Metrics* metrics = metrics_of(survey, member);
     std::vector<std::string> row{member.info.address, std::string(role_of(member))};
     row.push_back(member.behind ? fmt::to_string(*member.behind) : "-");
-    row.push_back(metrics == nullptr ? "-" : duration_text(metrics->log_sync.p99));
+    row.push_back(metrics == nullptr || metrics->log_sync.recent_count == 0 ? "-"
+                                                                            : duration_text(metrics->log_sync.p99));
 
     row.push_back(member.status ? size_of(member.status->free_disk_bytes) : "-");
     row.push_back(member.status ? size_of(member.status->state_bytes) : "-");

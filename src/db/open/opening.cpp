@@ -44,7 +44,8 @@ std::string answer_to_probe(std::string_view request, unsigned converted) {
       "{}Content-Length: {}\r\n\r\n{}",
       is_alive ? "200 OK" : "503 Service Unavailable",
       // Without an error code, a client would have to assume that its write may have run.
-      is_alive ? "" : "Flotilla-Error: no_leader\r\n", body.size(), is_head ? "" : body);
+      // With `Refresh`, a browser shows the console as soon as the member is open.
+      is_alive ? "" : "Flotilla-Error: no_leader\r\nRefresh: 2\r\n", body.size(), is_head ? "" : body);
 }
 
 void read_probe(const std::shared_ptr<Stream>& stream, const ConversionProgress& progress, std::string begun) {

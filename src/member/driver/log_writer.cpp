@@ -62,8 +62,8 @@ void LogWriter::drain() {
 
 void LogWriter::report(Metrics& metrics) const {
   metrics.log_wait = wait_.distribution();
-  metrics.log_write = log_.write_times();
-  metrics.log_sync = log_.sync_times();
+  metrics.log_write = log_.write_times().distribution();
+  metrics.log_sync = log_.sync_times().distribution();
   metrics.logged_entries = entries_.load(std::memory_order_relaxed);
 }
 

@@ -68,6 +68,7 @@ class LogWriter {
 
   /// Thread: any, also for report().
   std::uint64_t log_bytes() const { return log_bytes_.load(std::memory_order_relaxed); }
+  Histogram::Counts sync_times() const { return log_.sync_times().counts(); }
   void report(Metrics& metrics) const;
 
  private:

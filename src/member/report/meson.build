@@ -1,1 +1,1 @@
-member_sources += files('announcer.cpp', 'readiness.cpp', 'recently.cpp', 'reporting.cpp', 'status_board.cpp')
+member_sources += files('announcer.cpp', 'events.cpp', 'readiness.cpp', 'recently.cpp', 'reporting.cpp', 'status_board.cpp')

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <mutex>
 #include <vector>
 
@@ -24,6 +25,7 @@ class Recently {
     std::uint64_t applied_entries = 0;
     std::uint64_t reads = 0;
     std::uint64_t linearizable_reads = 0;
+    Histogram::Counts syncs{};  ///< of the log
   };
   /// Whether a second has passed. Then add() needs the present totals.
   bool due(Duration now) const { return count_ == 0 || now - newest().at >= std::chrono::seconds(1); }
@@ -49,6 +51,8 @@ class Recently {
   Recent second_;               // guarded by mutex_
   Recent ten_seconds_;          // guarded by mutex_
   std::deque<Recent> history_;  // guarded by mutex_
+  /// The highest Recent::sync_p99 by the number of its ten seconds. Guarded by mutex_.
+  std::map<std::int64_t, Duration> syncs_;
 };
 
 }  // namespace flotilla::member

@@ -10,6 +10,7 @@ Reporting::Reporting(const Context& context, Driver& driver)
       driver_(driver),
       opened_at_(context.platform.loop.now()),
       announcer_(context.platform.loop, context.platform.feed, context.options),
+      events_(opened_at_),
       readiness_(context, driver) {
   const auto& applied = context.data_dir.store().applied().configuration.members;
   board_.begin(context.identity, context.platform.mux.address(),
@@ -35,6 +36,11 @@ void Reporting::update_readiness(Status& status) {
 void Reporting::stop() {
   board_.end(std::nullopt);
   recently_.end();
+}
+
+void Reporting::report(Metrics& metrics) const {
+  recently_.report(metrics);
+  events_.report(context_.platform.loop.now(), metrics);
 }
 
 Status Reporting::status() const {

@@ -7,6 +7,7 @@
 #include "member/driver/context.hpp"
 #include "member/driver/driver.hpp"
 #include "member/report/announcer.hpp"
+#include "member/report/events.hpp"
 #include "member/report/readiness.hpp"
 #include "member/report/recently.hpp"
 #include "member/report/status_board.hpp"
@@ -31,14 +32,15 @@ class Reporting {
   template <class Add, class Totals>
   void tick(Add add, Totals totals) {
     readiness_.tick();
+    const Duration now = context_.platform.loop.now();
     const StreamMuxStats port = context_.platform.mux.stats();
     board_.publish_slowly(driver_.core(), tick_interval(context_.options), [&](Status& status) {
       announcer_.report(status);
       status.connections = {.open = port.open, .members = port.members, .refused = port.refused};
       add(status);
       update_readiness(status);
+      events_.observe(now, status);
     });
-    const Duration now = context_.platform.loop.now();
     if (recently_.due(now)) recently_.add(now, totals());
   }
   /// Lets a member become ready without waiting for the next tick.
@@ -46,6 +48,8 @@ class Reporting {
   void stop();
   /// Returns what was published, with the numbers that any thread may read from their owners. Thread: any.
   Status status() const;
+  /// Thread: any.
+  void report(Metrics& metrics) const;
 
  private:
   void update_readiness(Status& status);
@@ -56,6 +60,7 @@ class Reporting {
   StatusBoard board_;
   Announcer announcer_;
   Recently recently_;
+  Events events_;
   Readiness readiness_;
   bool is_ready_ = false;
 };

@@ -362,8 +362,9 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
   }
   txn_->keep();
   if (command)
-    parts_.monitor.ended({command, payload, entry.index, ending->result, !ending->replicated_text, ending->is_early},
-                         state_);
+    parts_.monitor.ended(
+        {command, payload, entry.index, time_of(entry), ending->result, !ending->replicated_text, ending->is_early},
+        state_);
   // A command that failed has no effect, whether it was undone now or in an earlier run.
   if (ending->result) effect_.writes = state_.written();
   if (!ending->result && parts_.changes != nullptr) parts_.changes->cut(changes_before);

@@ -28,8 +28,9 @@ void CallMonitor::begin_batch() {
 
 void CallMonitor::committed() {
   for (const auto& [series, time] : measurements_) series->add_alone(time);
-  for (auto& [series, error, index] : failures_)
-    error.empty() ? CallStats::add_expected_failure(*series) : stats_.add_failure(*series, std::move(error), index);
+  for (auto& [series, error, index, time] : failures_)
+    error.empty() ? CallStats::add_expected_failure(*series)
+                  : stats_.add_failure(*series, std::move(error), index, time);
 }
 
 std::unique_ptr<detail::QueryScope> CallMonitor::record_reads(const CommandPayload& call, detail::TxnState& txn) {
@@ -57,7 +58,8 @@ void CallMonitor::ended(const Ended& ended, detail::TxnState& txn) {
   measurements_.push_back({last_series_.second, now - std::exchange(last_end_, now)});
   if (ended.result) return;
   const bool is_expected = may_be_watched(ended.call) && complete_failed_run(ended, txn) && !ended.has_thrown;
-  failures_.push_back({last_series_.second, is_expected ? "" : CallStats::name_of(ended.result.error()), ended.index});
+  failures_.push_back({last_series_.second, is_expected ? "" : CallStats::name_of(ended.result.error()), ended.index,
+                       LogTime(std::chrono::microseconds(ended.time))});
 }
 
 bool CallMonitor::complete_failed_run(const Ended& ended, detail::TxnState& txn) {

@@ -52,6 +52,7 @@ class CallMonitor {
     const CommandFn& command;
     const CommandPayload& call;
     Index index;
+    std::uint64_t time;  ///< of the entry, in microseconds
     const Result<Bytes>& result;
     bool has_thrown;
     bool is_early;  ///< see Ending
@@ -69,6 +70,7 @@ class CallMonitor {
     CallStats::Series* series;
     std::string error;  ///< empty for a run of a waiting call, which is expected to fail
     Index index;
+    LogTime time;
   };
   bool may_be_watched(const CommandPayload& call) const { return !call.request.id.empty() && watched_count_ > 0; }
   /// Returns whether the call is watched.

@@ -18,12 +18,16 @@ CallStats::Series& CallStats::series(std::string_view kind, std::string_view nam
   return added;
 }
 
-void CallStats::add_failure(Series& series, std::string error, Index entry) {
+void CallStats::add_failure(Series& series, std::string error) {
+  add_failure(series, std::move(error), {}, std::chrono::floor<LogTime::duration>(std::chrono::system_clock::now()));
+}
+
+void CallStats::add_failure(Series& series, std::string error, Index entry, LogTime time) {
   constexpr std::size_t recent_failures_max = 50;
   ++series.failures_;
-  const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch());
+  const auto since_1970 = std::chrono::floor<std::chrono::milliseconds>(time.time_since_epoch());
   const std::lock_guard lock(mutex_);
-  recent_failures_.push_front({series.kind_, series.name_, now, std::move(error), entry.value});
+  recent_failures_.push_front({series.kind_, series.name_, since_1970, std::move(error), entry.value});
   if (recent_failures_.size() <= recent_failures_max) return;
   // The kind with the most failures loses its oldest one, so that bad HTTP requests cannot hide the failures of commands.
   constexpr std::array kinds{route, query, command};

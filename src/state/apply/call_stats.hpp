@@ -46,7 +46,9 @@ class CallStats {
   /// The result is valid as long as this object. So the name must be one that the program declares.
   Series& series(std::string_view kind, std::string_view name);
   /// `error` must not contain what a caller has sent.
-  void add_failure(Series& series, std::string error, Index entry = {});
+  void add_failure(Series& series, std::string error);
+  /// The same for a command. A member that catches up runs it long after the time of its entry.
+  void add_failure(Series& series, std::string error, Index entry, LogTime time);
   /// Counts a failure, but leaves it out of the recent ones.
   static void add_expected_failure(Series& series) { ++series.failures_; }
   void report(Metrics& metrics) const;

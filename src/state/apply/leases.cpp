@@ -18,6 +18,7 @@
 
 #include "commands/command_label.hpp"
 #include "commands/lease_calls.hpp"
+#include "flotilla/detail/background_lists.hpp"
 #include "state/access/permissions.hpp"
 #include "state/apply/own_timers.hpp"
 
@@ -189,6 +190,25 @@ bool model::has_lease(Reader txn, model::LeaseId lease) {
   const Table table = txn.table(state::leases_table);
   return table.contains(state::LeaseTable::key_of(lease)) ||
          (lease != 0 && state::has_timer(table, state::tag_of(state::TimerOwner::lease, lease)));
+}
+
+detail::BackgroundPage<detail::ListedLease> detail::list_leases(const ReadTxn& txn, std::int64_t after,
+                                                                std::size_t count_max) {
+  const Table table = txn.table(state::leases_table);
+  // The table has the clock, and two rows for each lease.
+  BackgroundPage<ListedLease> page{.total = table.size() / 2};
+  state::LeaseClock clock;
+  if (!decode_value(table.get(state::lease_clock_key).value_or(""), clock)) return page;
+  const std::string first = state::id_key(state::lease_prefix, static_cast<std::uint64_t>(after) + 1);
+  for (const auto& [key, value] : table.range(first, state::deadline_prefix)) {
+    state::LeaseRow row;
+    if (page.items.size() == count_max || !decode_value(value, row)) break;
+    page.items.push_back(
+        {static_cast<std::int64_t>(state::id_of_key(key, state::lease_prefix).value_or(0)), std::move(row.holder),
+         std::chrono::microseconds(row.lifetime),
+         std::chrono::microseconds(std::clamp<std::int64_t>(row.deadline - clock.now, 0, row.lifetime))});
+  }
+  return page;
 }
 
 bool model::renew_lease(WriteTxn& txn, model::LeaseId lease) {

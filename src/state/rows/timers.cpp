@@ -100,13 +100,25 @@ int first_due(const Rows& rows, std::uint64_t& time) {
   return 0;
 }
 
+static bool is_unlisted(std::string_view command) {
+  return is_schema_command(command) || command == lease_clock_command;
+}
+
+int count_timers(const Rows& rows, std::uint64_t count_max, std::uint64_t& count) {
+  count = 0;
+  return each_timer(rows, timer_prefix, [&](const StoredRow& row) {
+    if (!is_unlisted(Decoder(row.value()).bytes())) ++count;
+    return count < count_max;
+  });
+}
+
 int list_timers(const Rows& rows, std::size_t count_max, std::string_view after, std::vector<ReadTxn::Timer>& timers) {
   return each_timer(rows, timer_key(after.substr(0, timer_key_bytes)), [&](const StoredRow& row) {
     if (timers.size() == count_max) return false;
     const std::string_view id = row.key.substr(timer_prefix.size());
     const SharedBytes payload = encode_timer(id, row.value());
     const auto call = decode_command(payload.view());
-    if (!call || id == after || is_schema_command(call->name) || call->name == lease_clock_command) return true;
+    if (!call || id == after || is_unlisted(call->name)) return true;
     const LogTime time{std::chrono::microseconds(static_cast<std::int64_t>(due_time(id)))};
     timers.push_back({Bytes(id), time, std::string(call->name), {call->args.begin(), call->args.end()}});
     return true;

@@ -54,6 +54,8 @@ int first_due(const Rows& rows, std::uint64_t& time);
 
 /// See ReadTxn::timers(). Leaves out those of the stored schema's steps, and the clock of the leases. Returns LMDB's code.
 int list_timers(const Rows& rows, std::size_t count_max, std::string_view after, std::vector<ReadTxn::Timer>& timers);
+/// Counts what list_timers() would list.
+int count_timers(const Rows& rows, std::uint64_t count_max, std::uint64_t& count);
 
 struct DueTimers {
   std::vector<SharedBytes> commands;  ///< the payloads of entries that run them, in order

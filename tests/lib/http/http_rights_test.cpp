@@ -106,8 +106,7 @@ std::map<std::string, std::vector<Attempt>> attempts() {
       {"GET /status/events", {{"/status/events", {"admin", "monitor"}}}},
       {"GET /status/calls", {{"/status/calls", {"admin", "monitor"}}}},
       {"GET /status/timers", {{"/status/timers", {"admin"}}}},
-      {"GET /status/tables", {{"/status/tables", {"admin"}}}},
-      {"GET /status/tables/{table?}", {{"/status/tables/t", {"admin"}}}},
+      {"GET /status/declarations", {{"/status/declarations", everybody}}},
   };
 }
 
@@ -351,7 +350,7 @@ TEST_CASE("a client without the right is refused before it sends its body") {
 TEST_CASE("a token that is revoked while its request is under way gets nothing") {
   Server server;
   server.put("t", "k", "v");
-  for (const char* const line : {"GET /tables/t/k", "GET /tables/t?consistency=at_least:1", "GET /status/tables/t",
+  for (const char* const line : {"GET /tables/t/k", "GET /tables/t?consistency=at_least:1", "GET /status/timers",
                                  "PUT /tables/t/k", "DELETE /members/00000000000000ab"}) {
     CAPTURE(std::string(line));
     Connection client(server);

@@ -390,9 +390,8 @@ TEST_CASE("the status page shows what the member says") {
   CHECK(page.size() < 60'000);
   CHECK(has(server.ask("GET", "/status/files/console.js"), "Content-Type: text/javascript"));
   CHECK(status_of(server.ask("GET", "/status/files/absent.js")) == 404);
-  CHECK(has(server.ask("GET", "/status/tables"), R"([{"name":"t","rows":1}])"));
-  CHECK(
-      has(server.ask("GET", "/status/tables/t?prefix=a"), R"({"rows":[{"key":"YQ==","value":"MQ=="}],"more":false})"));
+  CHECK(has(server.ask("GET", "/status/timers?jobs=7"), R"("jobs":{"items":[],"total":0,)"));
+  CHECK(status_of(server.ask("GET", "/status/timers?jobs=seven")) == 400);
   const int descriptor = server.connect();
   const std::string_view request = "GET /status/events HTTP/1.1\r\nHost: localhost\r\n\r\n";
   REQUIRE(::send(descriptor, request.data(), request.size(), MSG_NOSIGNAL) > 0);

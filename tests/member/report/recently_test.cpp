@@ -18,7 +18,7 @@ struct BusyMember {
     add();
     CHECK_FALSE(recently.due(now + 999ms));
   }
-  void add() { recently.add(now, {commands.counts(), 2 * total, 3 * total, 4 * total}); }
+  void add() { recently.add(now, {commands.counts(), 2 * total, 3 * total, 4 * total, commands.counts()}); }
   Metrics metrics() const {
     Metrics metrics;
     recently.report(metrics);
@@ -59,6 +59,24 @@ TEST_CASE("the last second and the last ten seconds count only what happened in 
   CHECK(last.last_second.p99 <= 1125us);
   CHECK(last.last_ten_seconds.p50 >= 8ms);
   CHECK(last.last_ten_seconds.p50 <= 9ms);
+}
+
+TEST_CASE("the history of syncs shows a slow disk at once, and for ten minutes") {
+  BusyMember member;
+  member.add();
+  member.run_for_a_second(14'000, 1ms);
+  member.run_for_a_second(3, 300ms);
+  CHECK(member.metrics().sync_history.back() >= 300ms);
+  for (int second = 0; second < 590; ++second) member.run_for_a_second(1, 1ms);
+  CHECK(member.metrics().sync_history.size() == 60);
+  CHECK(member.metrics().sync_history.front() >= 300ms);
+  CHECK(member.metrics().sync_history.back() < 2ms);
+  member.now += 30s;  // it stands still
+  member.run_for_a_second(1, 1ms);
+  const auto history = member.metrics().sync_history;
+  CHECK(history.size() == 60);
+  CHECK(history.front() < 2ms);
+  CHECK(history[58] == 0ms);
 }
 
 TEST_CASE("a member that has stopped does nothing any more") {

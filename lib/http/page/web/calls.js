@@ -34,11 +34,11 @@ async function outcomeOf(call, isRetry) {
       state: 'done',
       result: fieldOf(await askExactly(pathOf('commands', call.name), request), 'result'),
     };
-  } catch ({ status, message }) {
+  } catch ({ status, message, isFinal }) {
     if (status === 410) return { state: 'done', message };
     // The refusal of a retry says nothing about earlier attempts, unless it is the command's own. After a broken connection,
     // browsers and proxies retry unasked, so even a first 503 can hide an attempt.
-    return { state: status === 422 || (status < 500 && !isRetry) ? 'failed' : 'unknown', message };
+    return { state: isFinal || (status < 500 && !isRetry) ? 'failed' : 'unknown', message };
   }
 }
 

@@ -4,6 +4,7 @@ import { attempt, forget, newCall, unsettledCall } from './calls.js';
 import { chooser, whyMissing } from './catalog.js';
 import { button, el, fill, form, note } from './elements.js';
 import { showResult } from './results.js';
+import { runnable, shellWord } from './spelling.js';
 import { textType, typeName } from './types.js';
 import { showText } from './values.js';
 
@@ -12,6 +13,7 @@ const panels = new Map(); // a form and its outcome outlive a look at another vi
 const sentences = {
   waiting: ['Waiting for the outcome.'],
   done: ['Done.', 'The command has run once.'],
+  unchanged: ['Done, without a change.', 'The command has run once, and found that its condition does not hold.'],
   failed: ['Failed.', 'Nothing was changed.'],
   unknown: [
     'The outcome is unknown.',
@@ -37,30 +39,38 @@ function holdEnter(event) {
   if (!event.target.matches('textarea')) event.preventDefault();
 }
 
+/// The first click of a double click may bring an answer, and so another button, before the second one.
+function holdSecondClick(event) {
+  if (event.detail < 2 || !event.target.matches('button')) return;
+  event.stopPropagation();
+  event.preventDefault();
+}
+
 function commandPanel(command, caller) {
   let call = unsettledCall(command.name);
   const editor = argumentsEditor(command.parameters, call?.body);
   const submit = el('button.primary', 'Run command');
   const fields = el('fieldset', editor.element, el('div.actions', submit, editor.toggle));
   const outcome = el('div.outcome', { id: 'outcome', role: 'status' });
+  const another = el('div.actions', button('Prepare another call', unlock));
 
-  function show({ state = '', message, result } = {}) {
+  // The outcome stays until the next call, and names its arguments, because the form may have others by then.
+  function show({ state = '', message, result, body = call?.body } = {}) {
     fields.disabled = state === 'waiting' || state === 'unknown';
-    submit.disabled = state === 'done'; // the second half of a double click may come after the answer
+    submit.disabled = state === 'done';
     outcome.dataset.state = state;
+    // Only a standard command has a type for its result, but none for its parameters.
+    const [lead, sentence] = sentences[!command.parameters && result?.word === 'false' ? 'unchanged' : state] ?? [];
     fill(
       outcome,
       state && [
-        el('p', el('b', sentences[state][0]), ' ', sentences[state][1]),
+        el('p', el('b', lead), ' ', sentence),
         message && el('p.value', message),
         result &&
           (command.result || !command.parameters) &&
           el('div', el('small', 'Result'), el('div', { id: 'result' }, showResult(result, command.result ?? textType))),
-        state === 'done' &&
-          el(
-            'div.actions',
-            button('Prepare another call', () => show()),
-          ),
+        body && body !== '[]' && note('Arguments ', el('code', showText(body))),
+        state === 'done' && another,
         state === 'unknown' &&
           el(
             'div.actions',
@@ -71,6 +81,10 @@ function commandPanel(command, caller) {
       ],
     );
     if (state) outcome.scrollIntoView({ block: 'nearest' });
+  }
+  function unlock() {
+    submit.disabled = false;
+    another.remove();
   }
   function giveUp() {
     forget(call);
@@ -86,35 +100,49 @@ function commandPanel(command, caller) {
       call = newCall(command.name, editor.read(), caller);
       send(false);
     } catch ({ message }) {
-      show({ state: 'failed', message });
+      show({ state: 'failed', message, body: '' });
     }
   }
 
   fields.addEventListener('keydown', holdEnter, { capture: true });
-  editor.element.addEventListener('input', () => submit.disabled && show());
+  editor.element.addEventListener('input', unlock);
   if (call) show({ state: 'unknown', message: 'This call was sent before the page was loaded again.' });
   const usage = !command.parameters && standardArguments.get(command.name);
-  return el(
+  const panel = el(
     'section',
     el('h1', showText(command.name)),
+    el('div.suspensions'),
     usage && note('The standard command takes ', el('code', usage)),
     command.result && note('Returns ', el('code', typeName(command.result))),
     form('call', run, fields),
     outcome,
+  );
+  panel.addEventListener('click', holdSecondClick, { capture: true });
+  return panel;
+}
+
+function suspensionOf({ command, caller }, member) {
+  return el(
+    'p.failure',
+    ['The command ', el('code', showText(command)), ' is suspended', caller && [' for ', showText(caller)]],
+    [', so its calls fail. To accept them again: ', el('code.suggested', runnable(`flotilla resume ${shellWord(command)}`, member))],
   );
 }
 
 export function commandsView({ name }, catalog) {
   const list = chooser('Commands', catalog.commands, name, (other) => ({ tab: 'commands', name: other }));
   const command = catalog.commands.find((one) => one.name === name);
+  const { suspended, member } = catalog.caller;
+  const suspensions = suspended.filter((one) => !command || one.command === name).map((one) => suspensionOf(one, member));
   if (!command) {
     const text =
       name || !list
         ? whyMissing(catalog, 'command', name)
         : 'Choose a command. It changes the data of the whole cluster.';
-    return [list, el('section', el('h1', 'Commands'), note(text))];
+    return [list, el('section', el('h1', 'Commands'), note(text), suspensions)];
   }
-  const key = JSON.stringify([command, catalog.caller]);
+  const key = JSON.stringify([command, catalog.caller.name]);
   if (!panels.has(key)) panels.set(key, commandPanel(command, catalog.caller));
+  fill(panels.get(key).querySelector('.suspensions'), suspensions);
   return [list, panels.get(key)];
 }

@@ -1,6 +1,7 @@
 // Shows the view that the URL names. A view is a function that returns its own elements, and gets a signal for its end.
-import { callsView, timersView } from './activity.js';
+import { callsView } from './activity.js';
 import { currentView, link } from './address.js';
+import { timersView } from './background.js';
 import { loadCatalog } from './catalog.js';
 import { commandsView } from './commands.js';
 import { button, el, failure, fill } from './elements.js';
@@ -28,6 +29,7 @@ async function contentOf({ title, build }, view, signal) {
   try {
     const catalog = await loadCatalog(signal);
     fill($('caller'), catalog.caller.name ? ['Signed in as ', el('b', catalog.caller.name)] : 'Full access');
+    $('behind').hidden = catalog.caller.is_ready;
     return await build(view, catalog, signal);
   } catch (error) {
     return el('section', el('h1', title), failure(error.message), el('div.actions', button('Try again', showView)));
@@ -44,6 +46,7 @@ async function showView() {
   document.title = [view.name, chosen.title, 'Flotilla'].filter(Boolean).join(' – ');
   document.querySelector('dialog')?.close();
   $('cluster').hidden = Boolean(chosen.build);
+  if (!chosen.build) $('behind').hidden = true;
   Object.assign($('view'), { hidden: !chosen.build, inert: true });
   updateStatus();
 

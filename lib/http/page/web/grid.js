@@ -42,13 +42,14 @@ function openRow(columns, cells) {
       el('h2', 'Row'),
       button('Close', () => dialog.close()),
     ),
-    fieldList(cells.map(({ name, show }, i) => [name ?? columns[i].name, show(true)])),
+    fieldList([...cells.map(({ name, show }, i) => [name ?? columns[i].name, show(true)]), ...(cells.more?.() ?? [])]),
   );
   document.getElementById('view').append(dialog);
   dialog.showModal();
 }
 
-/// `columns` are `{ name, type, isKey }`, of which only the name is required. Each row is an array of cells.
+/// `columns` are `{ name, type, isKey }`, of which only the name is required. Each row is an array of cells. If it has
+/// a function `more`, that returns further fields for its dialog.
 export function grid(columns, rows) {
   const kinds = columns.map(
     ({ isKey }, i) => (isKey ? '.key' : '') + (rows.some((row) => row[i]?.isNumeric) ? '.number' : ''),
@@ -75,8 +76,23 @@ export function grid(columns, rows) {
     fill(rest, left > 0 && [button('Show more', extend), note(counted(left, 'more row'))]);
   };
   extend();
-  return [
-    el('div.rows', { tabIndex: 0 }, el('table', el('thead', el('tr', el('td.opener'), columns.map(heading))), body)),
-    rest,
-  ];
+  const table = el('table', el('thead', el('tr', el('td.opener'), columns.map(heading))), body);
+  return [el('div.rows', { tabIndex: 0, extend }, table), rest];
+}
+
+/// Calls `replace`, and gives each new grid in `element` the length, the position and the focus of the one that it replaces.
+export function keepingPlaces(element, replace) {
+  const grids = () => [...element.querySelectorAll('.rows')];
+  const lengthOf = (one) => one.querySelector('tbody').rows.length;
+  const places = grids().map((one) => ({
+    length: lengthOf(one),
+    scroll: { top: one.scrollTop, left: one.scrollLeft },
+    hasFocus: one.contains(document.activeElement),
+  }));
+  replace();
+  for (const [i, one] of grids().slice(0, places.length).entries()) {
+    for (let length = rowsAtOnce; length < places[i].length; length += rowsAtOnce) one.extend();
+    one.scrollTo(places[i].scroll);
+    if (places[i].hasFocus) one.focus({ preventScroll: true });
+  }
 }

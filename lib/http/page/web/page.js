@@ -1,5 +1,6 @@
 // Messages come in, `seen` changes, and render() makes the page say what `seen` says.
 import { Refusal, follow } from './requests.js';
+import { durationText, runnable, sizeText, timeOfDayText as clock } from './spelling.js';
 
 const shown_ms = 600e3;   // length of the charts' time axis
 const silence_ms = 3500;  // no message for this long means silent: for members, and for this page's own stream
@@ -7,7 +8,7 @@ const silence_ms = 3500;  // no message for this long means silent: for members,
 const seen = {
   status: null,  // the newest "status" message
   samples: [],   // one a second, oldest first
-  heard: 0,      // when the newest message came, by this machine's clock
+  heard: 0,      // when the newest message of any kind came, by this machine's clock
   skew: 0,       // the member's clock minus this machine's
   cursor: null,  // the moment at which the charts are read; null means now
   refusal: null, // why the member does not tell this token its status
@@ -32,8 +33,10 @@ function escape(value) {
 
 const html = (parts, ...values) => new Markup(String.raw({ raw: parts }, ...values.map(escape)));
 
+const forHere = (command) => runnable(command, seen.status?.here);
+
 // Commands in the sentences of a member stand in backquotes.
-const prose = (text) => String(text).split('`').map((part, i) => i % 2 ? html`<code>${part}</code>` : part);
+const prose = (text) => String(text).split('`').map((part, i) => i % 2 ? html`<code>${forHere(part)}</code>` : part);
 
 function show(id, markup) {
   const template = document.createElement('template');
@@ -66,29 +69,17 @@ function patch(old, next) {
   before.slice(after.length).forEach((node) => node.remove());
 }
 
-// ---- numbers: two significant digits, a narrow space, the unit
+// ---- numbers
 
 const none = '–';
 const count = (number) => number == null ? none : Math.round(number).toLocaleString('en');
-const digits = (number) => number < 9.95 ? number.toFixed(number < 0.995 ? 2 : 1) : count(number);
-const clock = (time) => new Date(time).toLocaleTimeString('en-GB');
-
-function latency(us) {
-  if (us == null) return none;
-  if (us < 999.5e3) return `${digits(us / 1e3)}\u202fms`;
-  return us < 60e6 ? `${digits(us / 1e6)}\u202fs` : span(us / 1e3);
-}
-
-function bytes(number) {
-  if (number == null) return none;
-  const power = number < 1e3 ? 0 : Math.min(4, Math.floor(Math.log10(number) / 3));
-  return `${power ? digits(number / 1e3 ** power) : number}\u202f${['B', 'kB', 'MB', 'GB', 'TB'][power]}`;
-}
+const latency = (us) => us == null ? none : durationText(us);
+const bytes = (number) => number == null ? none : sizeText(number);
 
 // "41 s", "3 min", "6 d"
 function span(ms) {
   const [unit, size] = [['d', 86400e3], ['h', 3600e3], ['min', 60e3]].find(([, size]) => ms >= size) ?? ['s', 1e3];
-  return `${Math.floor(ms / size)}\u202f${unit}`;
+  return `${Math.floor(Math.max(ms, 0) / size)}\u202f${unit}`;
 }
 
 // ---- is it fine? The member decides, in the same words as `flotilla status`; the page only notices a broken stream
@@ -107,6 +98,12 @@ const flags = {
   stale: ['X: watch for my signals', field(white) + area(blue, 'M6 0h3v6h6v3H9v6H6V9H0V6h6z')],
 };
 
+// Only the first sentence of a long problem fits into a headline.
+function withShortHeadline({ sentence, next, ...rest }) {
+  const end = sentence.length > 120 ? sentence.indexOf('. ') + 1 : 0;
+  return { ...rest, sentence: end ? sentence.slice(0, end) : sentence, next: end ? `${sentence.slice(end + 1)} ${next}` : next };
+}
+
 function verdict() {
   const { status, refusal } = seen;
   if (refusal) {
@@ -116,16 +113,16 @@ function verdict() {
     return { state: 'limited', lead, sentence, next: `${refusal.message.replace(/^./, (first) => first.toUpperCase())}.` };
   }
   if (!status) return { state: 'stale', lead: 'Connecting.', next: 'Waiting for the first message of this member.' };
-  if (!stale()) return status.verdict;
+  if (!stale()) return withShortHeadline(status.verdict);
 
-  const others = status.members.filter((member) => member.address !== status.here);
+  const others = status.members.filter((member) => member.works && member.address !== status.here);
   const links = others.map(({ address }, i) => html`${i > 0 && ', '}<a href="//${address}/">${address}</a>`);
   return {
     state: 'stale',
-    lead: `No data since ${clock(seen.heard)}.`,
+    lead: `No data since ${clock(seen.heard + seen.skew)}.`,
     sentence: `${status.here} has been silent for ${span(Date.now() - seen.heard)}.`,
-    next: html`It last said: “${status.verdict.lead} ${status.verdict.sentence}” Everything below dates from
-      then. This page reconnects by itself${others.length > 0 && html`; other members show the same: ${links}`}.`,
+    next: html`It last said: “${status.verdict.lead} ${prose(status.verdict.sentence)}” Everything below dates from
+      then. This page reconnects by itself. ${others.length > 0 && html`You can also ask a member that worked then: ${links}.`}`,
   };
 }
 
@@ -134,18 +131,21 @@ function renderVerdict() {
   const { state, lead, sentence, next, command, more = [] } = verdict();
   const [meaning, drawing] = flags[state];
   const flag = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 15 15">${drawing}</svg>`;
+  const freshness = status && (now() - status.time_ms > silence_ms
+    ? `As of ${clock(status.time_ms)}, waiting for other members`
+    : `Live, ${clock(status.time_ms)}`);
 
   show('verdict', html`
     <div class="place">
       <span><b>${status?.cluster ?? 'Flotilla'}</b>${status && `, as ${status.here} sees it`}</span>
-      <span>${status && (stale() ? 'Disconnected' : `Live, ${clock(now())}`)}</span>
+      <span>${status && (stale() ? 'Disconnected' : freshness)}</span>
     </div>
     <div class="answer">
       <span class="flag" title="Signal flag ${meaning}" aria-hidden="true">${new Markup(flag)}</span>
-      <h1><b>${lead}</b> ${sentence}</h1>
+      <h1 class="${sentence?.length > 120 && 'long'}"><b>${lead}</b> ${sentence && prose(sentence)}</h1>
       <p class="next">${next instanceof Markup ? next : prose(next)}</p>
       ${command && html`
-        <div class="command"><code>${command}</code><button type="button" data-copy>Copy</button></div>`}
+        <div class="command"><code>${forHere(command)}</code><button type="button" data-copy>Copy</button></div>`}
       ${more.length > 0 && html`<ul class="more">${more.map((one) => html`<li>${prose(one)}</li>`)}</ul>`}
     </div>`);
 
@@ -177,7 +177,7 @@ const mark = (kind, place = '') => html`
 const columns = {
   'Entries behind': (member) => count(member.behind_entries),
   'Disk sync p99': (member) => latency(member.sync_p99_us),
-  'Disk sync, last 10 min': (member, slowest) => sparkline((sample) => sample.sync_us[member.address], slowest),
+  'Disk sync, last 10 min': (member, slowest) => sparkline(member.syncs_us, slowest),
   'Free disk': (member) => bytes(member.disk_free_bytes),
   'Memory': (member) => bytes(member.memory_bytes),
   'Release': (member) => member.release ?? none,
@@ -204,7 +204,7 @@ function memberRow(member, slowest) {
 
 // The explicit roles keep the table a table for screen readers when CSS turns its rows into blocks.
 function renderMembers() {
-  const slowest = Math.max(...seen.samples.flatMap((sample) => Object.values(sample.sync_us)));
+  const slowest = Math.max(1, ...seen.status.members.flatMap((member) => member.syncs_us));
   show('members', html`
     <table role="table">
       <thead role="rowgroup"><tr role="row">
@@ -245,7 +245,7 @@ function logarithmic(values) {
   const low = Math.log10(Math.min(800, ...values) * 0.25);
   const high = Math.log10(Math.max(12e3, ...values) * 1.2);
   const height = (value) => (Math.log10(value) - low) / (high - low);
-  const ticks = [[100, '0.1 ms'], [1e3, '1 ms'], [1e4, '10 ms'], [1e5, '100 ms'], [1e6, '1 s'], [1e7, '10 s']];
+  const ticks = [[100, '100 us'], [1e3, '1 ms'], [1e4, '10 ms'], [1e5, '100 ms'], [1e6, '1 s'], [1e7, '10 s']];
   return { ticks: ticks.filter(([tick]) => height(tick) >= 0 && height(tick) <= 1), height };
 }
 
@@ -271,15 +271,16 @@ function path(x, y, read) {
   return drawn;
 }
 
-// All members share one scale, so that a slow disk stands out.
-function sparkline(read, highest) {
-  const [width, height] = [240, 24];
-  const x = timeScale(0, width);
-  const y = (value) => height - 1 - value / highest * (height - 2);
+// A bar for the slowest syncs of each ten seconds. All members share one scale, so that a slow disk stands out.
+function sparkline(syncs, highest) {
+  const [width, height, step] = [240, 24, 4];
+  const bars = syncs.map((us, i) => us > 0 &&
+    `M${width - (syncs.length - i) * step} ${height}v${-Math.max(1, us / highest * height).toFixed(1)}h${step - 1}V${height}z`);
   return html`
     <svg viewBox="0 0 ${width} ${height}" width="100%" height="${height}" preserveAspectRatio="none" aria-hidden="true">
-      <path class="series second" d="${path(x, y, read)}"/>
-      ${seen.cursor && html`<path class="cursor" d="M${x(seen.cursor)} 0V${height}"/>`}
+      <title>${syncs.some(Boolean) ? `At most ${latency(Math.max(...syncs))}` : 'No syncs'}</title>
+      <path class="bars" d="${bars}"/>
+      ${seen.cursor && html`<path class="cursor" d="M${timeScale(0, width)(seen.cursor)} 0V${height}"/>`}
     </svg>`;
 }
 
@@ -427,14 +428,14 @@ function renderStages() {
 function renderEvents() {
   const item = ({ time_ms, kind, text }) => html`
     <li data-time="${edge() - time_ms < shown_ms && time_ms}">
-      <time datetime="${new Date(time_ms).toISOString()}">${span(now() - time_ms)}</time>
+      <time datetime="${new Date(time_ms).toISOString()}" title="${clock(time_ms)}">${span(now() - time_ms)}</time>
       ${mark(kind)}
       <span>${text}</span>
     </li>`;
   const { events } = seen.status;
   show('events', html`
     <h2 id="events-title">Events</h2>
-    ${events.length > 0 ? html`<ol>${events.slice(0, 8).map(item)}</ol>` : html`<p class="soft">None yet</p>`}`);
+    ${events.length > 0 ? html`<ol tabindex="0">${events.map(item)}</ol>` : html`<p class="soft">None yet</p>`}`);
 }
 
 $('events').addEventListener('pointerover', ({ target }) => {
@@ -474,6 +475,10 @@ function hear(kind, data) {
     const first = message[0]?.time_ms ?? Infinity;
     seen.samples = [...seen.samples.filter(({ time_ms }) => time_ms < first), ...message];
     return;
+  }
+  if (kind === 'pulse') {
+    seen.heard = Date.now();
+    render();
   }
   if (kind !== 'status') return;
   seen.status = message;

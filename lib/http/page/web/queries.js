@@ -28,10 +28,11 @@ export function queriesView(view, catalog, signal) {
     answer.run(() => {
       const args = editor.read();
       remember({ tab: 'queries', name, args, live: live.checked && 'yes' });
-      return { path: pathOf('queries', name), body: args };
+      return { path: pathOf('queries', name), body: args, subject: args !== '[]' && args };
     }, live.checked);
   const live = checkbox({ checked: Boolean(view.live), onchange: run });
   if (view.args && isOwnView()) run();
+  else if (view.args) answer.say('stale', 'This query comes from a link. Check its arguments, and then press Run.');
   return [
     list,
     el(

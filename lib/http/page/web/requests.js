@@ -5,9 +5,10 @@ export const answerMs = 10e3; // for a request that needs no leader
 const overdueMs = 3e3;
 
 export class Refusal extends Error {
-  constructor(status, message) {
+  /// `isFinal` says that a command has failed for good, so that no earlier attempt has taken effect either.
+  constructor(status, message, isFinal = false) {
     super(message);
-    this.status = status;
+    Object.assign(this, { status, isFinal });
   }
 }
 
@@ -18,7 +19,7 @@ async function send(path, request = {}) {
   });
   if (answer.ok) return answer;
   const { error = `This member answers with the status ${answer.status}.` } = await answer.json().catch(() => ({}));
-  const refusal = new Refusal(answer.status, typeof error === 'string' ? error : JSON.stringify(error));
+  const refusal = new Refusal(answer.status, typeof error === 'string' ? error : JSON.stringify(error), answer.headers.has('Flotilla-Index'));
   if (answer.status === 401) dispatchEvent(new CustomEvent('denied', { detail: refusal }));
   throw refusal;
 }

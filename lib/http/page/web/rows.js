@@ -1,7 +1,7 @@
 // Arranges the rows of a listing in a grid.
 import { counted, el } from './elements.js';
 import { cell, cellsOf, columnsOf, grid } from './grid.js';
-import { fieldOf, nameOf, parseIfJson, stringOf } from './json.js';
+import { compact, fieldOf, nameOf, parseIfJson, stringOf } from './json.js';
 import { textType } from './types.js';
 import { bytesOf, hexOf, showBytes, showJson, showValue, sign } from './values.js';
 
@@ -23,7 +23,8 @@ export function declaredRows({ key, row: type }, rows) {
       const cells = fieldOf(row, 'previous_layout')
         ? [across(values.length, 'value', 'previous layout', value)]
         : cellsOf(value, type);
-      return [...cellsOf(fieldOf(row, 'key'), key), ...cells];
+      const wholeKey = () => [['whole key', el('code.suggested', compact(fieldOf(row, 'key')))]];
+      return Object.assign([...cellsOf(fieldOf(row, 'key'), key), ...cells], { more: keys.length > 1 ? wholeKey : undefined });
     }),
   );
 }

@@ -1,13 +1,14 @@
 // The view that runs SQL.
 import { isOwnView, remember } from './address.js';
 import { chooser } from './catalog.js';
-import { checkbox, counted, el, form, note, textArea } from './elements.js';
+import { button, checkbox, counted, el, form, note, textArea } from './elements.js';
 import { cell, grid } from './grid.js';
 import { fieldOf, stringOf } from './json.js';
 import { Answer } from './results.js';
 import { textType } from './types.js';
 
 let editor; // its text outlives a look at another view
+let given = ''; // the last text that the editor has got from a view, or that was run
 
 export const selectAll = (table) => ({
   tab: 'sql',
@@ -27,21 +28,30 @@ export function sqlView(view, { caller, tables }, signal) {
       el('h1', 'SQL'),
       note('Your token may not run SQL. It needs the permission ', el('code', '--sql'), '.'),
     );
-  const value = view.statement ?? editor?.value ?? '';
+  // Only the user may replace a draft, because the history does not have it.
+  const hasDraft = editor?.value.trim() && editor.value !== given;
+  if (!hasDraft) given = view.statement ?? editor?.value ?? '';
+  const value = hasDraft ? editor.value : given;
   editor = textArea(
     { id: 'statement', ariaLabel: 'Statement', placeholder: 'SELECT * FROM flotilla_tables', value },
     (event) => event.ctrlKey || event.metaKey,
   );
   const answer = new Answer(showRows, caller, signal);
-  const run = () =>
+  const runStatement = (statement) =>
     answer.run(() => {
-      const statement = (editor.value ||= editor.placeholder);
       remember({ tab: 'sql', statement, live: live.checked && 'yes' });
-      return { path: '/sql?timeout=60s', body: JSON.stringify({ sql: statement }) };
+      return { path: '/sql?timeout=60s', body: JSON.stringify({ sql: statement }), subject: statement };
     }, live.checked);
+  const run = () => runStatement((given = editor.value ||= editor.placeholder));
   const live = checkbox({ checked: Boolean(view.live), onchange: run });
-  if (view.statement && isOwnView()) run();
-  else if (view.statement) answer.say('stale', 'This statement comes from a link. Read it, and then press Run.');
+  const takeLinked = () => {
+    given = editor.value = view.statement;
+    answer.say('stale', 'This statement comes from a link. Read it, and then press Run.');
+  };
+  if (view.statement && isOwnView()) runStatement(view.statement);
+  else if (view.statement && !hasDraft) takeLinked();
+  else if (view.statement)
+    answer.say('stale', el('span.actions', 'This link has a statement.', button('Replace the draft with it', takeLinked)));
   return [
     chooser(
       'Tables',

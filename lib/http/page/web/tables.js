@@ -1,7 +1,8 @@
 // The view of a table: selects its rows, and turns the pages.
 import { go, link } from './address.js';
+import { pager, readFromCluster } from './answers.js';
 import { chooser, plainTable, whyMissing } from './catalog.js';
-import { choice, counted, el, failure, fill, form, labelled, note, textField } from './elements.js';
+import { choice, counted, el, form, labelled, note, textField } from './elements.js';
 import { fieldOf, stringOf } from './json.js';
 import { askExactly, pathOf } from './requests.js';
 import { declaredRows, plainRows } from './rows.js';
@@ -12,10 +13,15 @@ const pageRows = 50;
 const valueBytesMax = 8192;
 const noSelection = { key: '', from: '', to: '' };
 
+const firstPart = (type) => (type.parts.length > 0 && ['struct', 'tuple', 'optional'].includes(type.kind) ? firstPart(type.parts[0]) : type);
 const selectsByPrefix = (table, view) => !view.index && table.key.kind === 'text';
 
-function encodeKey(key, view) {
-  if (view.form !== 'hex') return encodeURIComponent(key);
+const keyTypeOf = (table, view) => table.indexes.find(({ name }) => name === view.index)?.key ?? table.key;
+
+/// A pasted key often has spaces around it, which only a text can mean.
+function encodeKey(key, type, view) {
+  const beginsWithText = ['text', 'folded'].includes(firstPart(type).kind);
+  if (view.form !== 'hex') return encodeURIComponent(beginsWithText ? key : key.trim());
   if (!/^( *[\da-f]{2})* *$/i.test(key))
     throw new Error('In the format Hex, write a key as pairs of digits, such as 61 ff.');
   return key.replaceAll(' ', '').replace(/../g, '%$&');
@@ -29,7 +35,7 @@ function listingPath(table, view) {
     view.index && `index=${encodeURIComponent(view.index)}`,
     view.order === 'descending' && 'reverse',
     view.local && 'consistency=local',
-    ...Object.entries(keys).map(([name, key]) => key && `${name}=${encodeKey(key, view)}`),
+    ...Object.entries(keys).map(([name, key]) => key && `${name}=${encodeKey(key, keyTypeOf(table, view), view)}`),
   ]
     .filter(Boolean)
     .join('&');
@@ -45,7 +51,7 @@ function keyHint(type) {
 function selection(table, view, isDeclared) {
   const select = (changes) => go({ ...view, page: '', ...Object.fromEntries(new FormData(tools)), ...changes });
   const control = (name) => ({ id: name, name, value: view[name] ?? '' });
-  const type = table.indexes.find(({ name }) => name === view.index)?.key ?? table.key;
+  const type = keyTypeOf(table, view);
   const keyField = (name) => textField({ ...control(name), placeholder: view.form === 'hex' ? 'hex' : keyHint(type) });
   const indexes = table.indexes.map(({ name, ready }) => [name, ready ? name : `${name} (not ready)`]);
   const changeForm = ({ target }) =>
@@ -78,17 +84,14 @@ function selection(table, view, isDeclared) {
     ),
     el('button.primary', { id: 'select' }, 'Select'),
   );
-  return tools;
+  return [tools, view.form !== 'hex' && keyHint(type).includes('[') && note('Write a key as ', el('code', keyHint(type)), '.')];
 }
 
 async function pageOf(table, view, signal) {
   const answer = await askExactly(listingPath(table, view), { signal });
   const rows = fieldOf(answer, 'rows').items;
   const [previous, next] = ['previous', 'next'].map((name) => stringOf(fieldOf(answer, name)));
-  const turn = (text, page) =>
-    page
-      ? link({ ...view, page }, text, { id: text.toLowerCase() })
-      : el('a', { role: 'link', ariaDisabled: 'true' }, text);
+  const turns = Object.entries({ First: previous && 'first', Previous: previous, Next: next, Last: next && 'last' });
   const whyNone =
     previous || next
       ? 'This page has no rows any more.'
@@ -104,14 +107,7 @@ async function pageOf(table, view, signal) {
         '. ',
         link({ ...view, local: '' }, 'Refresh', { id: 'refresh' }),
       ),
-      el(
-        'nav.pager',
-        { ariaLabel: 'Pages' },
-        turn('First', previous && 'first'),
-        turn('Previous', previous),
-        turn('Next', next),
-        turn('Last', next && 'last'),
-      ),
+      pager('Pages', turns.map(([text, page]) => [text, page && { ...view, page }])),
     ),
     rows.length === 0
       ? el('p.nothing', whyNone)
@@ -131,19 +127,7 @@ export async function tablesView(wanted, catalog, signal) {
   if (!found) return [list, el('section', el('h1', 'Tables'), note(whyMissing(catalog, 'table', view.name)))];
 
   const table = view.form === 'hex' ? plainTable(found.name) : found;
-  const local = () => !view.local && link({ ...view, local: 'yes' }, 'Read this member’s copy, which needs no leader.');
-  const rows = el('div', { id: 'rows', ariaBusy: 'true' }, note('Waiting for the rows. ', local()));
-  const loaded = pageOf(table, view, signal)
-    .catch((error) => !signal.aborted && [failure(error.message), error.status >= 500 && note(local())])
-    .then((page) => {
-      fill(rows, page).ariaBusy = null;
-    });
-  await Promise.race([
-    loaded,
-    new Promise((late) => {
-      setTimeout(late, 400);
-    }),
-  ]); // a quick answer causes no flicker
+  const rows = await readFromCluster(pageOf(table, view, signal), view, signal);
   return [
     list,
     el(

@@ -6,10 +6,15 @@ export function parseType(source) {
   for (const [token] of source.replaceAll('array16(u8)', 'array16{uuid}(u8)').matchAll(/[()]|(?:\{[^}]*\}|[^(),])+/g)) {
     const { parts } = path.at(-1);
     if (token === '(') path.push(parts.at(-1));
-    else if (token === ')') path.pop();
+    else if (token === ')') markFolded(path.pop());
     else parts.push(parseWord(token));
   }
   return path[0].parts[0];
+}
+
+/// The index of a text that ignores case stores it in a structure, but people enter only the text.
+function markFolded(type) {
+  if (type.kind === 'struct' && type.parts.length === 1 && type.parts[0].name === 'case_folded') type.kind = 'folded';
 }
 
 function parseWord(token) {
@@ -35,7 +40,6 @@ export const isByteList = (type) =>
 export function typeName(type, isBrief = false) {
   const { kind, word, parts } = type;
   const names = parts.map((part) => typeName(part, isBrief));
-  if (isByteList(type)) return kind === 'list' ? 'bytes' : `${word.slice(kind.length)} bytes`;
   switch (kind) {
     case 'optional':
       return `${names[0]}?`;
@@ -45,6 +49,8 @@ export function typeName(type, isBrief = false) {
       return isBrief ? kind : `enum(${type.names.join(', ')})`;
     case 'struct':
       return isBrief ? kind : `{${names.map((name, i) => `${parts[i].name}: ${name}`).join(', ')}}`;
+    case 'folded':
+      return 'text, ignoring case';
     case 'outer':
       return 'recursive';
     case 'nullable':
@@ -84,6 +90,7 @@ export function exampleOf(type) {
     case 'blob':
       return { base64: '' };
     case 'text':
+    case 'folded':
       return '';
     case 'bool':
       return false;
