@@ -81,6 +81,7 @@ spec:
             # These fit the memory request below; see docs/kubernetes.md.
             - --set=client_memory_bytes_max=128MiB
             - --set=pending_bytes_max=64MiB
+            - --set=write_buffer_bytes=64MiB
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}

@@ -8,6 +8,9 @@ program: flotilla
 replicas: 3
 spread: true
 
+# Set this if the pods have IPv6 addresses. The members then listen on IPv6 and IPv4.
+ipv6: false
+
 # The volume of each member. Kubernetes does not let an upgrade change these.
 storage: 20Gi
 storageClass: ""
@@ -30,10 +33,11 @@ hosts: []
 # Further options of `serve`, such as --http-origins=https://shop.example.com.
 args: []
 
-# Fields of Options, as for `serve --set`. If you raise these two, raise the memory request too.
+# Fields of Options, as for `serve --set`. If you raise these three, raise the memory request too.
 settings:
   client_memory_bytes_max: 128MiB
   pending_bytes_max: 64MiB
+  write_buffer_bytes: 64MiB
 
 # These go into the pod as they are.
 resources:

@@ -31,6 +31,13 @@ else
   libdir=$(dirname "$(find "$work/root" -name libflotilla.so)")
   sed -i "s|^prefix=|prefix=$work/root|" "$libdir"/pkgconfig/*.pc
   export PKG_CONFIG_PATH=$libdir/pkgconfig
+  [[ $(pkg-config --cflags flotilla) != *lua* && $(pkg-config --static --libs flotilla) == *-llua* ]]
+  for case in "1...$version 1" "1...<$version 0" "$version...<99 1" "0.1...1.2 0" "98...99 0"; do
+    mkdir -p "$work/range"
+    printf 'cmake_minimum_required(VERSION 4.4)\nproject(range C)\nfind_package(flotilla %s QUIET)\nmessage("found: ${flotilla_FOUND}")\n' \
+      "${case% *}" >"$work/range/CMakeLists.txt"
+    [[ $(cmake -S "$work/range" -B "$work/range/build" "-DCMAKE_PREFIX_PATH=$work/root/usr" 2>&1) == *"found: ${case#* }"* ]]
+  done
   [[ $(c++ -E $(pkg-config --cflags flotilla-core flotilla) -include flotilla/flotilla.hpp -x c++ /dev/null 2>&1 >/dev/null || true) == *"not both"* ]]
   cmake_options+=("-DCMAKE_PREFIX_PATH=$work/root/usr")
   [ "$("$work/root/usr/bin/flotilla" --version)" = "flotilla $version" ]

@@ -293,6 +293,7 @@ def bad_values_are_refused():
     render = [*helm, "template", chart, "--set=image=example"]
     assert "at least the request, 1Gi" in refusal(*render, "--set=resources.limits.memory=1G")
     run(*render, "--set=resources.limits.memory=1024Mi")
+    assert "--listen=[::]:7481" in run(*render, "--set=ipv6=true")
     for release in "1st", "a.b", "a" * 44:
         assert "the name of a release" in refusal(*deploy(release))
 
@@ -428,7 +429,7 @@ def maintenance_follows_the_manual():
 
     def execute(line):
         name, command = re.search(r"kubectl exec (\S+) -- ([^;]*)", line).groups()
-        spec = get("pod", name)["spec"]
+        spec = get(name)["spec"]["template"]["spec"]
         (claim,) = (one["persistentVolumeClaim"]["claimName"] for one in spec["volumes"] if one["name"] == "data")
         volumes = acme.members[int(claim.removeprefix("data-acme-flotilla-"))].volumes
         Container({one["mountPath"]: volumes[one["mountPath"]] for one in spec["containers"][0]["volumeMounts"]},
@@ -456,7 +457,10 @@ def maintenance_follows_the_manual():
     acme = StatefulSet("acme-flotilla")
     acme.add_pods()
     acme.wait()
+    for count in 4, 3:  # now kubectl owns the field `replicas`
+        run(*kubectl, "scale", "statefulset", acme.name, f"--replicas={count}")
     with maintenance("restored"):
+        switch(enter + " --set resources.requests.memory=2Gi")
         for number in "012":
             execute(set_aside.replace("$n", number))
         execute(restore)

@@ -60,7 +60,7 @@ spec:
           {{- include "flotilla.container" . | nindent 10 }}
           command: [{{ quote .Values.program }}, serve, /data/member]
           args:
-            - --listen=0.0.0.0:7481
+            - --listen={{ if .Values.ipv6 }}[::]{{ else }}0.0.0.0{{ end }}:7481
             - --advertise=$(POD).{{ $domain }}:7481
             - --cluster={{ include "flotilla.addresses" . }}
             - --secret=/secret/cluster
