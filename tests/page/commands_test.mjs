@@ -178,7 +178,7 @@ test('a page of another origin can neither run a command nor frame or steer the 
 
 test('without a majority, the outcome stays open until a retry, and rows come from the copy of the member', async () => {
   await openForm('define');
-  await field('Argument 1').fill('knot');
+  await field('word').fill('knot');
   await shop.members[1].end();
   await press(page, 'Run command');
   await page.locator('#outcome[data-state=unknown]').waitFor();

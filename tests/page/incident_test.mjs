@@ -66,9 +66,9 @@ test('the chart shows a disk that is slow now, after many quick syncs', async (t
 });
 
 test('a member that was only paused answers again, and has not restarted', async (t) => {
-  const [paused] = followers;
+  const [paused, unwatched] = followers;
   const resume = freeze(t, paused);
-  const page = await opened(t, leader);
+  const page = await opened(t, unwatched);
   await says(page, '#verdict', /Degraded/);
   await sleep(2500); // a shorter silence is no event
   resume();

@@ -88,7 +88,7 @@ test('a value in JSON keeps its large numbers and the order of its fields', asyn
 test('the page shows pending steps, and then the rows of a recorded table with their fields', async (t) => {
   const shop = new Cluster(process.env.DECLARED_TABLES);
   t.after(() => shop.remove());
-  await shop.start(1);
+  await shop.start(1, ['--auto-migrate=false']);
   const [member] = shop.members;
   await eventually(async () => assert.equal((await member.fetch('/tables')).status, 200));
   for (const floor of [1, 2]) {

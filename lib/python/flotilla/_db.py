@@ -150,7 +150,7 @@ class DB(_c.Uncopyable):
     def serve_http(self, *, token=None, hosts=(), origins=(), **limits):
         """Serves HTTP on the port of this member until it is closed, for flotilla.remote, curl and browsers. It does not block.
 
-        `token` has all rights. Without one, programs on this machine have them. `hosts` are the member's DNS names, and
+        `token` has all rights. Without one, the own user and root have them. `hosts` are the member's DNS names, and
         `origins` the web origins that may call it. `limits` are body_bytes_max, listings_max and heartbeat of http.hpp.
         """
         options = {name: one if isinstance(one, str) else list(one) for name, one in [("hosts", hosts), ("origins", origins)]}

@@ -44,7 +44,7 @@ export class Answer {
     if (state === 'failed') fill(this.#result);
   }
 
-  /// `prepare` returns the request's `path`, which has a `?`, and its `body`, or throws why there is none. The form may
+  /// `prepare` returns the request's `path` and its `body`, or throws why there is none. The form may
   /// change while the result stays, so it also returns the `subject`, which is the arguments or the statement.
   async run(prepare, isLive) {
     this.#running?.abort();
@@ -67,7 +67,7 @@ export class Answer {
       this.say('stale', 'Waiting for the result.');
       if (subject !== this.#subject) fill(this.#result);
       this.#subject = subject;
-      if (isLive) await follow(`${path}&watch`, { ...request, heartbeatMs: this.#heartbeatMs }, hear);
+      if (isLive) await follow(`${path}${path.includes('?') ? '&' : '?'}watch`, { ...request, heartbeatMs: this.#heartbeatMs }, hear);
       else take(await askExactly(path, request));
     } catch (error) {
       if (!signal.aborted) this.say('failed', error.message);
