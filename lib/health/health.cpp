@@ -324,9 +324,10 @@ Problem timers_have_failed(const Status& status) {
     if (at < names_max) names += fmt::format("{}{} of '{}'", at == 0 ? "" : ", ", timers.count, timers.command);
     if (at++ == names_max) names += ", and others";
   }
-  return {fmt::format("{} failed: {}.", count(total, "timer has", "timers have"), names),
-          "`flotilla timers failed` shows their arguments and errors. Correct the cause, and run `flotilla timers "
-          "retry`. If they are not needed, run `flotilla timers drop`."};
+  return {
+      fmt::format("{} failed: {}.", count(total, "timer has", "timers have"), names),
+      "`flotilla timers failed` shows their arguments and errors. Correct the cause, and pass their ids to the action "
+      "`retry` of that subcommand. If they are not needed, use `drop`."};
 }
 
 /// This is only a note, because a token may be meant to end.

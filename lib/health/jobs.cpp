@@ -10,7 +10,7 @@ Problems describe_jobs(const Status& status) {
   for (const Status::Job& job : status.jobs) {
     if (job.failure) {
       notes.push_back({fmt::format("The job {} ({}) has failed after {} rows: {}", job.id, job.command, job.rows_done,
-                                   *job.failure),
+                                   sentence(*job.failure)),
                        fmt::format("`flotilla timers retry {}` lets it go on, and `drop` ends it.", job.timer)});
     } else {
       notes.push_back({fmt::format("The job {} ({}) has done {} rows.", job.id, job.command, job.rows_done),

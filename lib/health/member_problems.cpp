@@ -332,8 +332,9 @@ Finding timer_is_overdue(const Assessment& facts, const MemberHealth&, const Sta
         fmt::format("A timer has been due for {} s, but has not run.",
                     std::chrono::duration_cast<seconds>(status.timers_overdue).count()),
         "`flotilla timers` lists them. A timer waits until all voters have its command and read its arguments alike, "
-        "and until `flotilla migrate` has run the steps that it needs. If it should never run, use `flotilla timers "
-        "cancel`. Otherwise, more timers are due than the cluster can run."};
+        "and until `flotilla migrate` has run the steps that it needs. If it should never run, pass its id to the "
+        "action "
+        "`cancel` of that subcommand. Otherwise, more timers are due than the cluster can run."};
   }
   return std::nullopt;
 }

@@ -46,7 +46,8 @@ Bytes value_like(std::string_view meaning, Random& random) {
 std::string description_of(const Commands& commands) {
   std::string text;
   const auto add_fields = [&](const std::vector<detail::FieldAt>& fields) {
-    for (const auto [position, is_of_key] : fields) text += (is_of_key ? " key " : " ") + std::to_string(position);
+    for (const auto [position, is_of_key, folded_position] : fields)
+      text += (is_of_key ? " key " : " ") + std::to_string(position) + "/" + std::to_string(folded_position);
   };
   for (const auto& [name, table] : detail::Declarations::of(commands).tables) {
     text += "\n" + name + " " + table->key_meaning;

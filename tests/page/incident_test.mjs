@@ -106,7 +106,7 @@ test('the events have an outage and an election that no page has watched', async
   const page = await opened(t, old);
   await eventually(async () => {
     const newest = (await events(page)).slice(0, 4);
-    const wanted = ['does not answer', 'has restarted', 'answers again'].map((what) => `${old.address} ${what}.`);
+    const wanted = [`does not answer ${elected}`, 'has restarted (start 2)', 'answers again'].map((what) => `${old.address} ${what}.`);
     assert.deepEqual(newest.sort(), [...wanted, `${elected} leads now.`].sort());
   });
   await looksGoodTwice(page, 'events');
@@ -131,12 +131,24 @@ test('a failure has the time of its entry, also on a member that catches up late
   assert.equal(times[1], times[0]);
 });
 
+test('a leader that loses its majority names the members that have frozen', async (t) => {
+  const resumes = followers.map((member) => freeze(t, member));
+  const page = await opened(t, leader);
+  await says(page, '#events li >> nth=0', new RegExp(`${leader.address} knows no leader`));
+  const wanted = followers.map(({ address }) => `${address} does not answer ${leader.address}.`);
+  assert.deepEqual((await events(page)).slice(1, 3).sort(), wanted.sort());
+  for (const resume of resumes) resume();
+  await settle();
+});
+
 test('without a majority, the timers are refused, or marked as out of date', async (t) => {
   const [alone] = followers;
   await cluster.end([leader, followers[1]]);
   const page = await opened(t, alone);
   await says(page, '#verdict', /Unavailable/);
   await says(page, '#events', new RegExp(`${alone.address} knows no leader`));
+  for (const { address } of [leader, followers[1]])
+    await says(page, '#events', new RegExp(`${address} does not answer ${alone.address}`));
   await page.goto(`${alone.url}#timers`);
   await says(page, '#view', /Read this member’s copy/);
   assert.doesNotMatch(await text(page, '#view'), /None/);

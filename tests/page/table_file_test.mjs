@@ -61,7 +61,7 @@ test('a key that cannot be parsed is an error, and a row has its key to copy', a
   await shows(page, column(2), ['Acme']);
 });
 
-test('a draft of SQL survives a look at a table, and a link', async () => {
+test('a draft of SQL survives a look at a table, a reload and a link', async () => {
   await visit(page, 'sql');
   const draft = 'SELECT name FROM suppliers WHERE';
   await statement().fill(draft);
@@ -69,6 +69,7 @@ test('a draft of SQL survives a look at a table, and a link', async () => {
   await shows(page, column(2), ['Acme']);
   assert.equal(await statement().inputValue(), draft);
   await says(page, '#outcome', /^The result for SELECT \* FROM "suppliers"/);
+  await page.reload();
   await visit(page, 'sql?statement=SELECT+1');
   assert.equal(await statement().inputValue(), draft);
   await press(page, 'Replace the draft with it');

@@ -1,6 +1,6 @@
 // Bytes that are not a text, such as an image or a hash.
 //
-// A Blob is stored like a std::string, and can replace one. In the JSON of routes, it is a string in base64; see docs/routes.md.
+// A Blob is stored like a std::string, and can replace one. In JSON, it is {"base64": "..."}; see docs/values.md.
 #pragma once
 
 #include <compare>

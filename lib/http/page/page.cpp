@@ -117,9 +117,16 @@ Address own_address(const Status& status) {
 Observer::Observer(DB& db) : db_(db), survey_(std::in_place, db.client_options()) {
   const std::vector<Recent> history = db.history();
   std::int64_t time_ms = unix_ms();
-  for (auto recent = history.rbegin(); recent != history.rend(); time_ms -= recent++->time.count()) {
-    samples_.push_front(sample_json(time_ms, per_second(*recent, &Recent::applied_entries),
-                                    per_second(*recent, &Recent::reads), &*recent));
+  for (const Recent& recent : history) time_ms -= recent.time.count();
+  // A member that has started or stood still applies older entries, which are no writes of that moment.
+  constexpr std::size_t catch_up_periods = 3;
+  std::size_t steady_periods = 0;
+  for (const Recent& recent : history) {
+    time_ms += recent.time.count();
+    steady_periods = recent.time > std::chrono::seconds(3) ? 0 : steady_periods + 1;
+    if (steady_periods <= catch_up_periods) continue;
+    samples_.push_back(sample_json(time_ms, per_second(recent, &Recent::applied_entries),
+                                   per_second(recent, &Recent::reads), &recent));
   }
   thread_ = detail::Thread("flotilla-page", [this] { run(); });
 }
@@ -250,18 +257,14 @@ asio::awaitable<void> answer_page_events(Exchange& exchange) {
   std::string text = fmt::format("event: history\ndata: {}\n\n", observer->history());
   co_await exchange.write(std::move(text));
   std::uint64_t sent = 0;
-  auto sent_at = std::chrono::steady_clock::now();
   asio::steady_timer pause(exchange.client.get_executor());
-  for (;;) {  // until the client goes
+  for (unsigned turn = 0;; ++turn) {  // until the client goes
     const Observer::Message newest = observer->newest();
-    // A survey waits for silent members. Meanwhile, the page must not take this member for the silent one.
-    if (newest.number != sent || std::chrono::steady_clock::now() - sent_at > std::chrono::milliseconds(1500)) {
-      text = newest.number == sent ? "event: pulse\ndata: {}\n\n"
-                                   : fmt::format("event: status\ndata: {}\n\n", newest.status);
-      sent = newest.number;
-      sent_at = std::chrono::steady_clock::now();
-      co_await exchange.write(std::move(text));
-    }
+    // A survey waits for silent members. The pulse tells the page that this member is not the silent one, and how old the status is.
+    text = turn % 5 == 0 ? fmt::format("event: pulse\ndata: {{\"time_ms\":{}}}\n\n", unix_ms()) : "";
+    if (std::exchange(sent, newest.number) != newest.number)
+      text += fmt::format("event: status\ndata: {}\n\n", newest.status);
+    if (!text.empty()) co_await exchange.write(std::move(text));
     pause.expires_after(std::chrono::milliseconds(200));
     co_await pause.async_wait(use_awaitable);
   }

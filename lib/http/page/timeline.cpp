@@ -18,18 +18,21 @@ using Kind = Metrics::Event::Kind;
 constexpr std::size_t shown_events = 50;
 
 struct Wording {
-  std::string_view shape;     ///< see `shapes` in page.js
-  std::string_view sentence;  ///< follows the member's address
-  std::string_view mark;      ///< the same in the charts; empty if it has none there
+  std::string_view shape;  ///< see `shapes` in page.js
+  std::string sentence;    ///< follows the member's address
+  std::string_view mark;   ///< the same in the charts; empty if it has none there
 };
 
-Wording wording_of(const Metrics::Event& event) {
+/// A member that is cut off finds all others silent, so the sentence says who has missed an answer.
+Wording wording_of(const Metrics::Event& event, const Address& reporter) {
   switch (event.kind) {
     case Kind::started:
-      return event.number > 1 ? Wording{"restart", "has restarted", "restarted"} : Wording{"other", "has started", {}};
+      if (event.number <= 1) return {"other", "has started", {}};
+      // A member forgets its earlier events, so only the number shows that it keeps crashing.
+      return {"restart", fmt::format("has restarted (start {})", event.number), "restarted"};
     case Kind::leads: return {"leader", "leads now", "leads"};
     case Kind::leaderless: return {"silence", "knows no leader", "without leader"};
-    case Kind::silent: return {"silence", "does not answer", "silent"};
+    case Kind::silent: return {"silence", "does not answer " + reporter, "silent"};
     case Kind::answers: return {"other", "answers again", {}};
     case Kind::joined: return {"member", "has joined", "joins"};
     case Kind::removed: return {"member", "was removed", "removed"};
@@ -44,7 +47,7 @@ void Timeline::take(const Address& reporter, const std::vector<Metrics::Event>& 
   std::vector<Dated>& known = by_reporter_[reporter];
   known.clear();
   for (auto event = events.rbegin(); event != events.rend(); ++event)
-    known.push_back({now_ms - event->age.count(), *event});
+    known.push_back({now_ms - event->age.count(), reporter, *event});
 }
 
 std::vector<Timeline::Dated> Timeline::merged() const {
@@ -52,19 +55,10 @@ std::vector<Timeline::Dated> Timeline::merged() const {
   for (const auto& [reporter, events] : by_reporter_) all.insert(all.end(), events.begin(), events.end());
   std::ranges::stable_sort(all, {}, &Dated::time_ms);
 
-  // Each member reports each election that it learns of, and each new leader reports a silent member again.
-  std::set<std::uint64_t> terms;
-  std::set<Address> silent;
-  const auto is_new = [&](const Metrics::Event& event) {
-    if (event.kind == Kind::leads) return terms.insert(event.number).second;
-    if (event.kind == Kind::silent) return silent.insert(event.member).second;
-    if (event.kind == Kind::answers) return silent.erase(event.member) > 0;
-    if (event.kind == Kind::removed) silent.erase(event.member);
-    return true;
-  };
+  std::set<std::uint64_t> terms;  // each member reports each election that it learns of
   std::vector<Dated> kept;
   for (Dated& one : all) {
-    if (is_new(one.event)) kept.push_back(std::move(one));
+    if (one.event.kind != Kind::leads || terms.insert(one.event.number).second) kept.push_back(std::move(one));
   }
   return kept;
 }
@@ -73,7 +67,7 @@ std::string Timeline::to_json() const {
   const std::vector<Dated> all = merged();
   std::vector<std::string> objects;
   for (auto one = all.rbegin(); one != all.rend() && objects.size() < shown_events; ++one) {
-    const auto [shape, sentence, mark] = wording_of(one->event);
+    const auto [shape, sentence, mark] = wording_of(one->event, one->reporter);
     const Address& member = one->event.member;
     objects.push_back(fmt::format(R"({{"time_ms":{},"kind":{},"text":{},"mark":{}}})", one->time_ms, json(shape),
                                   json(fmt::format("{} {}.", member, sentence)),

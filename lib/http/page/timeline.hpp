@@ -21,6 +21,7 @@ class Timeline {
  private:
   struct Dated {
     std::int64_t time_ms = 0;
+    Address reporter;
     Metrics::Event event;
   };
   /// Returns each event once, and the oldest first.

@@ -12,6 +12,8 @@ using Kind = Metrics::Event::Kind;
 constexpr std::size_t events_max = 50;
 /// A shorter silence is normal, and so is an election that takes this long.
 constexpr std::chrono::seconds noticed_after{2};
+/// A leader without a majority steps down before that.
+constexpr std::chrono::milliseconds missed_after{300};
 
 const MemberInfo* member_with(const std::vector<MemberInfo>& members, NodeId id) {
   const auto found = std::ranges::find(members, id, &MemberInfo::id);
@@ -38,9 +40,18 @@ void Events::observe_leader(Duration now, const Status& status, const Address& o
     if (std::exchange(led_term_, status.term) != status.term)
       record(now, Kind::leads, status.leader->address, status.term.value);
   } else if (leaderless_since_ && now - *leaderless_since_ >= noticed_after) {
-    record(*leaderless_since_, Kind::leaderless, own_address);
+    record_outage(*leaderless_since_, status, own_address);
     leaderless_since_.reset();
   }
+}
+
+void Events::record_outage(Duration since, const Status& status, const Address& own_address) {
+  for (const MemberInfo& member : status.members) {
+    const bool is_missing =
+        std::ranges::count(missed_, member.id) + std::ranges::count(status.unreachable, member.id) > 0;
+    if (is_missing && silent_.insert(member.id).second) record(since, Kind::silent, member.address);
+  }
+  record(since, Kind::leaderless, own_address);
 }
 
 void Events::observe_members(Duration now, const Status& status) {
@@ -56,10 +67,13 @@ void Events::observe_members(Duration now, const Status& status) {
 }
 
 void Events::observe_silence(Duration now, const Status& status) {
+  if (!status.leader) return;
+  missed_.clear();
   if (status.role != Role::leader) return silent_.clear();
   for (const MemberProgress& progress : status.progress) {
     const MemberInfo* const member = member_with(status.members, progress.id);
     if (member == nullptr) continue;
+    if (progress.silent >= missed_after) missed_.push_back(progress.id);
     if (progress.silent < noticed_after) {
       if (silent_.erase(progress.id) > 0) record(now, Kind::answers, member->address);
     } else if (silent_.insert(progress.id).second) {

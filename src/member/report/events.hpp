@@ -1,7 +1,7 @@
 // Notices what happens to the cluster, by comparing each status with the one before; see Metrics::events.
 //
-// Only the leader records who is silent, joins or leaves. A member that is cut off would blame all others, and one that catches up
-// would report old changes as new.
+// Only the leader records who joins or leaves, because a member that catches up would report old changes as new. It also records who
+// is silent, unless there is none.
 #pragma once
 
 #include <cstdint>
@@ -34,6 +34,7 @@ class Events {
 
   void record(Duration at, Metrics::Event::Kind kind, const Address& member, std::uint64_t number = 0);
   void observe_leader(Duration now, const Status& status, const Address& own_address);
+  void record_outage(Duration since, const Status& status, const Address& own_address);
   void observe_members(Duration now, const Status& status);
   void observe_silence(Duration now, const Status& status);
 
@@ -44,7 +45,8 @@ class Events {
   bool knows_leader_ = true;
   std::uint64_t snapshots_installed_ = 0;
   std::vector<MemberInfo> members_;
-  std::set<NodeId> silent_;  ///< empty unless this member leads
+  std::set<NodeId> silent_;     ///< as recorded since this member last knew another leader
+  std::vector<NodeId> missed_;  ///< silent at its last tick as the leader, which may be too short a time for `silent_`
 
   mutable std::mutex mutex_;
   std::deque<Recorded> recorded_;  // guarded by mutex_; the newest first

@@ -8,7 +8,7 @@ const silence_ms = 3500;  // no message for this long means silent: for members,
 const seen = {
   status: null,  // the newest "status" message
   samples: [],   // one a second, oldest first
-  heard: 0,      // when the newest message of any kind came, by this machine's clock
+  heard: 0,      // when the newest pulse came, by this machine's clock
   skew: 0,       // the member's clock minus this machine's
   cursor: null,  // the moment at which the charts are read; null means now
   refusal: null, // why the member does not tell this token its status
@@ -219,7 +219,7 @@ function renderMembers() {
 
 const panels = [
   { title: 'Writes per second', lines: [{ key: 'writes' }], format: count, scale: linear },
-  { title: 'Reads per second', lines: [{ key: 'reads' }], format: count, scale: linear },
+  { title: 'Read transactions per second', lines: [{ key: 'reads' }], format: count, scale: linear },
   {
     title: 'Write latency',
     lines: [{ key: 'p50_us', label: 'p50' }, { key: 'p99_us', label: 'p99' }],
@@ -335,15 +335,15 @@ function drawAxis({ rem, width, height, left, x }) {
     ${textAt(width, y, 'now', 'end')}`;
 }
 
-// Events as lines through all plots. A label that does not fit into two rows is left to the list of events.
+// Events as lines through all plots. The newest labels that fit into two rows are shown, and the others are left to the list of events.
 function drawEvents({ rem, width, marks, through, x }) {
-  const ends = [0, 0];
-  const placed = recent().filter((event) => event.mark).reverse().map((event) => {
+  const starts = [Infinity, Infinity];
+  const placed = recent().filter((event) => event.mark).map((event) => {
     const at = x(event.time_ms);
     const length = (event.mark.length * 0.45 + 1.4) * rem;
     const start = Math.min(at - 0.35 * rem, width - length);
-    const row = ends.findIndex((end) => end < start);
-    if (row >= 0) ends[row] = start + length;
+    const row = starts.findIndex((later) => start + length < later);
+    if (row >= 0) starts[row] = start;
     return { event, at, start, row, y: row === 0 ? 0 : 1.2 * rem };
   });
   const size = 0.7 * rem;
@@ -478,14 +478,13 @@ function hear(kind, data) {
   }
   if (kind === 'pulse') {
     seen.heard = Date.now();
+    seen.skew = message.time_ms - seen.heard;
     render();
   }
   if (kind !== 'status') return;
   seen.status = message;
-  seen.heard = Date.now();
-  seen.skew = message.time_ms - seen.heard;
   seen.samples.push(message.sample);
-  while (now() - seen.samples[0].time_ms > shown_ms) seen.samples.shift();
+  while (message.time_ms - seen.samples[0].time_ms > shown_ms) seen.samples.shift();
   render();
 }
 

@@ -30,7 +30,7 @@ export const shellWord = (word) => (/^[\w.:/=@-]+$/.test(word) ? word : `'${word
 
 /// Names the member in a command that asks a cluster, because the command would otherwise ask the default address.
 export function runnable(command, member) {
-  const asksCluster = /^flotilla (status|timers|migrate|consumer|token|remove|compact|skip|suspend|resume)\b/.test(command);
+  const asksCluster = /^flotilla (status|timers|migrate|consumer|token|add|promote|remove|replace|transfer|compare|compact|skip|suspend|resume)\b/.test(command);
   const isComplete = !member || member === defaultAddress || / (-c|--connect)\b/.test(command);
   return asksCluster && !isComplete ? `${command} -c ${shellWord(member)}` : command;
 }

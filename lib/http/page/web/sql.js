@@ -7,8 +7,13 @@ import { fieldOf, stringOf } from './json.js';
 import { Answer } from './results.js';
 import { textType } from './types.js';
 
+const draftKey = 'flotilla draft';
 let editor; // its text outlives a look at another view
 let given = ''; // the last text that the editor has got from a view, or that was run
+
+addEventListener('pagehide', () => {
+  if (editor) sessionStorage.setItem(draftKey, editor.value === given ? '' : editor.value);
+});
 
 export const selectAll = (table) => ({
   tab: 'sql',
@@ -29,9 +34,10 @@ export function sqlView(view, { caller, tables }, signal) {
       note('Your token may not run SQL. It needs the permission ', el('code', '--sql'), '.'),
     );
   // Only the user may replace a draft, because the history does not have it.
-  const hasDraft = editor?.value.trim() && editor.value !== given;
-  if (!hasDraft) given = view.statement ?? editor?.value ?? '';
-  const value = hasDraft ? editor.value : given;
+  const typed = editor?.value ?? sessionStorage.getItem(draftKey) ?? '';
+  const hasDraft = typed.trim() && typed !== given;
+  if (!hasDraft) given = view.statement ?? typed;
+  const value = hasDraft ? typed : given;
   editor = textArea(
     { id: 'statement', ariaLabel: 'Statement', placeholder: 'SELECT * FROM flotilla_tables', value },
     (event) => event.ctrlKey || event.metaKey,
