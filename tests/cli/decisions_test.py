@@ -72,10 +72,18 @@ class Crashes(FatalCase):
         repaired = Program(self.program.path, {'REPAIRED': '1'})
         survivor, crashing, absent = members = self.cluster(first_program=repaired)
         absent.close()
+
+        def abstains():
+            try:
+                return crashing.status().get('abstains')
+            except (ConnectionError, ValueError):  # it is down, or still opens
+                return False
+
+        # If this member leads, its first crash takes the entry with it, and the call gets another one.
         with Supervisor([crashing]) as supervisor:
             self.call_beside(survivor, 'crash', 'fatal')
-            wait_until('it has crashed twice', lambda: len(supervisor.statuses) == 2)
-        wait_until('it abstains', lambda: crashing.serves() and crashing.status()['abstains'])
+            wait_until('it abstains', abstains)
+        self.assertGreaterEqual(len(supervisor.statuses), 2)
         self.assertIn('settled an entry', crashing.status()['not_ready'])
         self.assertEqual(answer(crashing, 'GET', '/readyz'), 503)
         absent.start(repaired)

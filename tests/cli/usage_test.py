@@ -207,10 +207,11 @@ class Usage(ProgramCase):
         wait_until('both are full', lambda: self.program.attempt('status', '-c', leader.address).stdout.count('state_bytes_max is') == 2)
         self.assertEqual([client.ask('DEL', key) for client, key in zip(clients, 'ab')], [b':1'] * 2)
 
-    def test_a_benchmark_ends_when_it_has_filled_the_database(self):
+    def test_a_benchmark_does_not_fill_a_small_database(self):
         member = self.member('small', '--map-size', '1MiB')
-        self.assertIn('the database is full', self.refusal('bench', '--seconds', '20', '-c', member.address))
-        self.assertNotIn('MDB_MAP_FULL', self.program.attempt('status', '-c', member.address).stdout)
+        measured = self.program.attempt('bench', '--seconds', '3', '-c', member.address)  # a busy machine may be too slow
+        self.assertIn('commands at a time', measured.stdout)
+        self.assertIsNone(member.status()['refusing'])
 
     def test_typed_keys_are_found_by_their_value(self):
         member = self.member('data')

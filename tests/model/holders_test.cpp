@@ -115,7 +115,7 @@ TEST_CASE("the status shows the progress and the failure of jobs") {
   CHECK(status.job_count == 2);
   const Health health = assess(std::vector<MemberAnswer>{{cluster.addresses().at(0), status}});
   CHECK(std::ranges::contains(health.notes, "The job 1 (stall) has done 0 rows.", &Problem::what));
-  CHECK(std::ranges::any_of(health.notes, [](const Problem& note) { return note.what.ends_with("it cannot go on"); }));
+  CHECK(std::ranges::any_of(health.notes, [](const Problem& note) { return note.what.ends_with("it cannot go on."); }));
 }
 
 TEST_CASE("a Client of an earlier release hears each message once, while members stop") {

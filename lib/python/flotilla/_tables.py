@@ -119,7 +119,9 @@ def _raw_columns(page: list[dict[str, Any]]) -> tuple[list[Any], list[Any]] | No
 
 
 def _raw_column(texts: list[Any]) -> list[Any]:
-    return list(map(str.encode, texts) if set(map(type, texts)) == {str} else map(_raw, texts))
+    if set(map(type, texts)) == {str}:
+        return list(map(str.encode, texts))
+    return list(map(_raw, texts))
 
 
 def _raw(text: Any) -> bytes | None:

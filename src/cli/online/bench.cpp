@@ -28,7 +28,6 @@ small write durable. The file is removed again.
 Without DIR, it sends commands to a running cluster that change no data: first one at a time, then many at the same time.
 They take the way of every other command, through the disks and the network of a majority. They also push older entries
 out of the log, which `flotilla replay` needs to go back to before a mistake. So take a backup afterwards.
-For about 80 seconds, each command takes about 250 bytes in the database.
 
 Exit status: 0 good enough; 1 too slow, or an error; 64 wrong usage.)";
 
@@ -127,18 +126,7 @@ class Load {
     }
     for (std::size_t i = 0; i < count; ++i) call();
     std::unique_lock lock(mutex_);
-    // A full database still accepts `noop`, whose request ids would then use up the reserve of its map.
-    while (!ended_.wait_for(lock, std::chrono::milliseconds(200), [&] { return running_ == 0; })) {
-      lock.unlock();
-      const auto status = client_.status();
-      lock.lock();
-      if (status && status->refusing && *status->refusing == Errc::map_full) {
-        error_ = Error(Errc::map_full,
-                       "the database is full, so the measurement was stopped. Its request ids are removed in about 80 "
-                       "seconds. With Options::state_bytes_max, then run `flotilla compact`. To measure, raise "
-                       "Options::map_size (--map-size) or that limit");
-      }
-    }
+    ended_.wait(lock, [&] { return running_ == 0; });
     time_ = Clock::now() - begin;
   }
   Result<Latency> result() {

@@ -99,7 +99,8 @@ class Blocking(RemoteCase):
         client = self.client(relay, relay, token=token)
         self.assertEqual(client.query('caller'), 'alice')
         self.assertEqual(self.raised(Denied, client.call, 'fill', 1).status, 403)
-        self.assertEqual(sum(b'/commands/fill' in request for request in requests), 1)
+        # A refusal is not repeated. The asyncio client sends the call over its socket.
+        self.assertEqual(sum(b'/commands/fill' in request for request in requests), 0 if isinstance(self, Asyncio) else 1)
         self.assertEqual(self.raised(Denied, client.get, 'things', (1, 'a')).status, 403)
         live, watch = client.live('caller'), client.watch('users')
         self.assertEqual([next(live).value, next(watch).kind, next(watch).kind], ['alice', 'reset', 'complete'])
@@ -118,7 +119,7 @@ class Blocking(RemoteCase):
         refusing = self.relay(member, lambda *_: (b'HTTP/1.1 400 Bad\r\n\r\n{"error":"too new"}', False))
         lost = self.raised(OutcomeUnknown, self.client(proxy, refusing).call, 'open_lot', ('lamp', 1))
         lost = pickle.loads(pickle.dumps(lost))
-        self.assertRegex(lost.request_id, r'^0[1-9]\w{6}-\w{4}-7\w{3}-[89ab]\w{3}-\w{12}$')  # it begins with the time
+        self.assertRegex(lost.request_id, r'^flotilla\.[0-9a-f]{32}\.1$')  # the first call of a session
         self.assertEqual(self.client(member).call('open_lot', ('lamp', 1), request_id=lost.request_id), 2)
         revoking = self.relay(member, lambda *_: (member.run('token', 'revoke', 'alice')[:0].encode(), False))
         client = self.client(revoking, member, token=token)

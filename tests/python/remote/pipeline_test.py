@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The sessions of both clients, and the socket of flotilla.aio. usage: pipeline_test.py AUCTION DECLARED_TABLES"""
 import asyncio
+import json
 import signal
 import time
 from unittest import mock
@@ -19,7 +20,12 @@ class Pipelines(RemoteCase):
         members = [self.start(auction(), 'first', *options)]
         members[0].wait()
         members += [self.start(auction(), str(at), '--join', members[0].address, *options) for at in range(1, count)]
-        wait_until('all vote', lambda: [one['voter'] for one in members[0].status()['members']] == [True] * count)
+
+        def all_vote():
+            status = json.loads(members[0].http('GET', '/status', '', f'Authorization:Bearer {TOKEN}')[1])
+            return [one['voter'] for one in status['members']] == [True] * count
+
+        wait_until('all vote', all_vote)
         members[0].run('migrate')
         return members
 
@@ -87,10 +93,12 @@ class Pipelines(RemoteCase):
         self.assertEqual(self.prices(members, 'clock'), [0, 1, 2, 3])
 
     def test_calls_use_http_if_the_member_takes_no_socket(self):
-        member = self.serve(auction())
+        [member] = self.cluster(1)
+        refusal = b'HTTP/1.1 400 No sockets here\r\nContent-Length: 0\r\n\r\n', False
+        proxy = self.relay(member, lambda request, piece: refusal if b'GET /live' in request else (piece, True))
 
         async def call_all():
-            async with aio.Client(member.address, 'a token that only the socket checks', PATIENCE) as client:
+            async with aio.Client(proxy.address, TOKEN, PATIENCE) as client:
                 return await asyncio.gather(*(client.call('open_lot', ('plain', price)) for price in range(200)))
 
         self.assertEqual(len(set(asyncio.run(call_all()))), 200)
