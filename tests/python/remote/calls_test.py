@@ -121,8 +121,14 @@ class Blocking(RemoteCase):
         lost = pickle.loads(pickle.dumps(lost))
         self.assertRegex(lost.request_id, r'^flotilla\.[0-9a-f]{32}\.1$')  # the first call of a session
         self.assertEqual(self.client(member).call('open_lot', ('lamp', 1), request_id=lost.request_id), 2)
-        revoking = self.relay(member, lambda *_: (member.run('token', 'revoke', 'alice')[:0].encode(), False))
-        client = self.client(revoking, member, token=token)
+
+        def revoke_instead_of_result(_, piece):
+            if b'"result"' not in piece:  # such as the handshake of a socket
+                return piece, True
+            member.run('token', 'revoke', 'alice')
+            return b'', False
+
+        client = self.client(self.relay(member, revoke_instead_of_result), member, token=token)
         lost = self.raised(OutcomeUnknown, client.call, 'open_lot', ('desk', 1), request_id='desk ä')
         self.assertEqual((lost.request_id, type(lost.__cause__)), ('desk ä', Denied))
         client = self.client(member)
