@@ -83,7 +83,7 @@ configure() {
 }
 
 if [ "${1:-}" = --packages ]; then
-  echo clang-22 clang-format clang-tidy-22 clang-tools-22 flake8 git librocksdb-dev mypy python3-clang python3-psycopg shellcheck
+  echo clang-22 clang-format clang-tidy-22 clang-tools-22 flake8 git libfuse3-dev librocksdb-dev mypy python3-clang python3-psycopg shellcheck
   exit
 fi
 root=$(realpath "$(dirname "$0")/..")

@@ -78,7 +78,7 @@ class TypeMapping::Planner {
     if (!clause) clause = std::move(text);
   }
   template <class T>
-  std::pair<T, T> from_caller_to_program(T source, T target) const {
+  std::pair<T, T> from_caller_to_program(const T& source, const T& target) const {
     return rules_.flow == Flow::result ? std::pair(target, source) : std::pair(source, target);
   }
   std::string changed(const Node& node, const std::string& source, const std::string& target) const {

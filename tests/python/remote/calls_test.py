@@ -100,7 +100,8 @@ class Blocking(RemoteCase):
         self.assertEqual(client.query('caller'), 'alice')
         self.assertEqual(self.raised(Denied, client.call, 'fill', 1).status, 403)
         # A refusal is not repeated. The asyncio client sends the call over its socket.
-        self.assertEqual(sum(b'/commands/fill' in request for request in requests), 0 if isinstance(self, Asyncio) else 1)
+        posted = sum(b'/commands/fill' in request for request in requests)
+        self.assertEqual(posted, 0 if isinstance(self, Asyncio) else 1)
         self.assertEqual(self.raised(Denied, client.get, 'things', (1, 'a')).status, 403)
         live, watch = client.live('caller'), client.watch('users')
         self.assertEqual([next(live).value, next(watch).kind, next(watch).kind], ['alice', 'reset', 'complete'])

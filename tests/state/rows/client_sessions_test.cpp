@@ -64,7 +64,8 @@ TEST_CASE("a request id is a name unless it has exactly the form of a session's"
     const auto parts = state::RequestParts::of(name);
     CHECK((!parts.turn && !parts.repeats && parts.name == name));
   }
-  for (const std::string& id : {call + ".5", call + ".5.0", call + ".5.6/mine/1", call + ".5/" + call + "/2"}) {
+  const std::string nested = call + ".5/" + call + "/2";
+  for (const std::string& id : {call + ".5", call + ".5.0", call + ".5.6/mine/1", nested}) {
     const auto parts = state::RequestParts::of(id);
     CHECK(state::request_id_of(parts.turn.value(), parts.name) == id);
   }
