@@ -46,7 +46,7 @@ void judge_journals(const std::vector<MemberHealth>& members, Problems& problems
   const auto has_journal = [](const MemberHealth& one) { return one.status && one.status->journal; };
   if (std::ranges::any_of(members, has_consumers) && std::ranges::none_of(members, has_journal)) {
     problems.push_back({"There are consumers, but no member that answers writes a journal, so they can lose events.",
-                        "Start members with --journal, or use `flotilla consumer remove`."});
+                        "Start members with --journal, or remove the consumers."});
   }
   judge_consumers(members, problems, notes);
   for (const MemberHealth& member : members) {

@@ -144,7 +144,7 @@ Finding judge_silent(const Assessment& facts, const MemberInfo& info) {
       std::move(what),
       fmt::format("Start it again. If it runs, check the network. If it does not start, its log says why. If its "
                   "disk is lost, start it with an empty directory. {}If the machine is gone for good: flotilla {}",
-                  is_spare ? "If a new voter has already taken over, `flotilla remove` is enough. " : "", if_gone)};
+                  is_spare ? "If a new voter has already taken over, just remove this one. " : "", if_gone)};
 }
 
 // --- A member that has come to a halt

@@ -320,7 +320,7 @@ def tenants_stay_apart(one):
     assert pod["spec"]["tolerations"] and pod["metadata"]["annotations"] == {"example.com/team": "shop"}
     other.add_pods()
     other.wait()
-    assert "All steps are done" in other.members[0].run(*re.search(r" -- (.*)", notes)[1].split())
+    assert "3 of 3 voters work" in other.members[0].run(*re.search(r" -- (.*)", notes)[1].split())
     assert other.request(other.members[0], "/tables/lots", "shop.example").status == 200
 
     pods = [pod["metadata"] for pod in get("pods")["items"]]

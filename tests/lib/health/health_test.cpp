@@ -582,7 +582,7 @@ TEST_CASE("a named address of another cluster is reported, even if the two never
 TEST_CASE("a silent voter among four may only need to be removed") {
   Cluster cluster(4);
   cluster.stop(3);
-  says(assess(cluster.answers), "If a new voter has already taken over, `flotilla remove` is enough.");
+  says(assess(cluster.answers), "If a new voter has already taken over, just remove this one.");
 }
 
 TEST_CASE("a directory that was replaced is not called empty") {
