@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "health/assessment.hpp"
+#include "health/symptoms.hpp"
 
 namespace flotilla::symptoms {
 
