@@ -128,6 +128,7 @@ TEST_CASE("without a sync for each commit, a consumer gets only what the log has
   const model::Consumer all(db, "all");
   REQUIRE(all.create());
   eventually([&] { return db.checkpoint().get() && db.status().journal.value_or(Status::Journal()).backup_index; });
+  REQUIRE(db.checkpoint().get());  // the volume that completes the backup would be synced at once
   db.command("order", {"1"}).get().value();
   CHECK(all.read().value().events.empty());
   REQUIRE(db.checkpoint().get());

@@ -140,12 +140,12 @@ void Journaling::back_up(const std::string& path) {
     const auto result = context_.data_dir.store().disk().backup(
         path, cluster, context_.options.disk_reserve_bytes, [this] { return has_stopped_.load(); },
         &journal_->archive_files());
-    context_.platform.archive.post([this, result] {
+    // The backup is complete only with the volume that has its last entry. Later volumes need no haste.
+    context_.platform.archive.post([this, result, volume = journal_->backlog().state().newest] {
       journal_->archiver().backup_ended(result);
-      context_.platform.loop.post([this, is_made = result.has_value()] {
-        const journal::Backlog::State backlog = journal_->backlog().state();
+      context_.platform.loop.post([this, volume, is_made = result.has_value()] {
         is_backing_up_ = false;
-        is_urgent_ = is_urgent_ || backlog.newest > backlog.sealed;
+        is_urgent_ = is_urgent_ || volume > journal_->backlog().state().sealed;
         backup_at_ = now() + (is_made ? Duration() : archive_backup_retry);
         advance();
       });
