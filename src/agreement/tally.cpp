@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "base/assert.hpp"
 #include "raft/quorum.hpp"
@@ -99,13 +100,37 @@ bool Tally::catch_up(const LeaderLog& log, Votes& confirmed) const {
   return false;
 }
 
+/// Adds the votes that catch_up() has skipped, once a majority shows them. Without them, the leader needs records to check its
+/// results, and the member that knew the digest may be the only one that had those.
+void Tally::fill_gap(const LeaderLog& log, Votes& confirmed) const {
+  const Index base = confirmed.base().index;
+  if (base <= log.agreed) return;
+  for (const auto& [id, candidate] : reports_) {
+    const Votes& votes = candidate.votes;
+    const auto shares = [&](NodeId voter) {
+      const Report* const other = counting(log, voter);
+      return other != nullptr && votes.equal_after(other->votes, log.agreed) >= base;
+    };
+    if (!votes.meets(confirmed, base) || !is_majority(log.members, shares)) continue;
+    Votes whole;
+    whole.assign(votes, log.agreed, base);
+    whole.append(confirmed, confirmed.last());
+    confirmed = std::move(whole);
+    return;
+  }
+}
+
 void Tally::count(const LeaderLog& log, Votes& confirmed) {
   std::erase_if(reports_, [&](const auto& one) { return !log.members.contains(one.first); });
   if (!log.knows_decisions) return;
   [[maybe_unused]] const Index before = confirmed.last();
   while (count_next(log, confirmed) || catch_up(log, confirmed)) continue;
   FLOTILLA_ASSERT(confirmed.last() >= before && confirmed.last() <= std::max(before, log.committed));
-  for (auto& [id, report] : reports_) report.votes.forget_through(confirmed.last());
+  fill_gap(log, confirmed);
+  for (auto& [id, report] : reports_) {
+    const bool may_fill_gap = confirmed.base().index > log.agreed && report.votes.base().index <= log.agreed;
+    report.votes.forget_through(may_fill_gap ? log.agreed : confirmed.last());
+  }
 }
 
 Dispute Tally::dispute(const LeaderLog& log, const Votes& confirmed, const std::function<bool(NodeId)>& answers,

@@ -24,6 +24,7 @@ struct LeaderLog {
   /// The newest decision of the log. The leader knows it only once `term_start` and its own decisions are in force.
   Index decision;
   bool knows_decisions = false;
+  Index agreed;  ///< of its own Voter
 };
 
 /// The state of the first entry that is not confirmed.
@@ -65,6 +66,7 @@ class Tally {
   const Report* counting(const LeaderLog& log, NodeId member) const;
   bool count_next(const LeaderLog& log, Votes& confirmed) const;
   bool catch_up(const LeaderLog& log, Votes& confirmed) const;
+  void fill_gap(const LeaderLog& log, Votes& confirmed) const;
 
   Term term_;
   bool accepts_lost_data_;

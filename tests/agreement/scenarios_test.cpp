@@ -66,7 +66,8 @@ struct Trio {
             .term_start = term_start,
             .committed = committed,
             .decision = members.at(leader).standing().decision,
-            .knows_decisions = knows_decisions};
+            .knows_decisions = knows_decisions,
+            .agreed = members.at(leader).agreed()};
   }
   /// Returns the last confirmed entry.
   Index count() {
@@ -118,6 +119,22 @@ TEST_CASE("a majority confirms, with or without the leader, and only within the 
   CHECK(trio[b].agreed() == Index());
   trio.tell(b);
   CHECK(trio[b].agreed() == second);
+}
+
+TEST_CASE("a majority confirms a result of which a member without its data knows only the digest") {
+  for (const bool results_differ : {false, true}) {
+    Trio trio;
+    trio.run(a, "xx");
+    trio.run(b, results_differ ? "Xx" : "xx");
+    trio[c].begin({.mark = {first, trio[a].own().at(first).digest}});
+    trio[c].make_void(true);
+    trio.report({a, c});
+    CHECK(trio.count() == first);
+    CHECK(trio[a].agreed() == Index());
+    trio.report({b});
+    CHECK(trio.count() == second);
+    CHECK(trio[a].agreed() == (results_differ ? Index() : second));
+  }
 }
 
 TEST_CASE("a joint configuration needs a majority of both groups") {

@@ -315,7 +315,8 @@ agreement::LeaderLog Confirming::leader_log() const {
           .term_start = core.facts().term_start,
           .committed = core.commit_index(),
           .decision = voter_.standing().decision,
-          .knows_decisions = knows_decisions()};
+          .knows_decisions = knows_decisions(),
+          .agreed = voter_.agreed()};
 }
 
 std::optional<agreement::Dispute> Confirming::dispute() const {
