@@ -79,7 +79,8 @@ Result<void> open_store(const Start& start, Opened& opened) {
                                    .log_sink = options.log_sink,
                                    .files = &surroundings.files,
                                    .durability = options.durability,
-                                   .buffer = buffer_limits(surroundings, options)},
+                                   .buffer = buffer_limits(surroundings, options),
+                                   .checks_meanings = !options.accept_changed_schema},
                                   start.commands);
   if (!store && store.error() == Errc::damaged && options.accept_changed_replay)  // the next start must verify it too
     static_cast<void>(files::write_file_durably(surroundings.files, state::damage_marker(directory.path()), ""));

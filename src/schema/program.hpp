@@ -72,6 +72,8 @@ class Program {
   [[nodiscard]] Result<void> check_replayed();
   /// For Store::install().
   [[nodiscard]] Result<void> check_snapshot(const Store& received);
+  /// To be called once the member has the entries that it has missed. They may have filled a table that the start found empty.
+  [[nodiscard]] Result<void> check_caught_up();
   /// Thread: any, for these two.
   PassProgress& pass() const { return pass_; }
   /// Says how far a pending pass is.
@@ -90,6 +92,7 @@ class Program {
  private:
   Result<void> check_on(const Store& store, Result<void> (Program::*check)(const Data&));
   Result<void> check_own_semantics(const Data& data) { return check_semantics(data, true); }
+  Result<void> check_missed_semantics(const Data& data) { return check_semantics(data, false); }
   Result<void> check_received(const Data& data);
   Result<Tolerated> check_rows(const Data& data, bool is_own_data);
   Result<void> check_semantics(const Data& data, bool is_own_data);

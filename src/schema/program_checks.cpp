@@ -110,6 +110,10 @@ Result<void> Program::check_snapshot(const Store& received) {
   return check_on(received, &Program::check_received);
 }
 
+Result<void> Program::check_caught_up() {
+  return check_on(store_, &Program::check_missed_semantics);
+}
+
 std::optional<Error> Program::unverified() const {
   if (!pass_.is_pending) return std::nullopt;
   return Error(Errc::no_leader, fmt::format("this member runs a new build, which has verified {} of {} rows so far",

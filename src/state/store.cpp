@@ -52,7 +52,7 @@ Result<std::unique_ptr<Store>> Store::open_database(const StoreOptions& options,
   buffer::Limits limits = options.buffer;
   limits.file_bytes_max = std::min<std::uint64_t>(limits.file_bytes_max, options.map_size);
   loaded->database->set_buffer(limits, log_sink_or_default(options.log_sink));
-  loaded->database->set_program(std::make_shared<ReadersProgram>(commands));
+  loaded->database->set_program(std::make_shared<ReadersProgram>(commands, options.checks_meanings));
   std::unique_ptr<Store> store(new Store(options, std::move(commands)));
   store->databases_.use(loaded->database);
   store->disk_.last_checkpoint_.use(loaded->database->shared_environment(), std::move(loaded->checkpoint));

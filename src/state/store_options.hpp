@@ -26,6 +26,7 @@ struct StoreOptions {
   bool may_map_less = false;
   Durability durability = Durability::every_commit;  ///< of the log; faults say what it may have lost
   buffer::Limits buffer = {};
+  bool checks_meanings = false;  ///< see ReadersProgram
 };
 
 }  // namespace flotilla::state

@@ -67,6 +67,32 @@ TEST_CASE("an enumerator that has moved is refused, and both remedies work") {
   CHECK_SAYS(db.open(storing(Role(), model::layout("renumbered"))), "banned of the rows of rows has moved");
 }
 
+TEST_CASE("a member that has missed the first row never misreads it, and stops") {
+  const auto rows = model::table<int, Inserted>("rows");
+  unsigned refused_reads = 0;
+  for (auto delay = 0us; delay < 1500us; delay += 50us) {
+    CAPTURE(delay.count());
+    Life db(storing(Role::banned), 3);
+    db.run_for(1s);
+    const std::size_t behind = (db.leader().value() + 1) % 3;
+    db.command(db.leader().value(), store(), [](const Result<void>&) {});
+    db.run_for(delay);
+    db.kill(behind);
+    db.run_for(1s);
+    db.set_program(behind, storing(Inserted()));
+    if (!db.start(behind)) continue;
+    CHECK(db.run_until([&] {
+      try {
+        if (const auto txn = db.read(behind)) REQUIRE_FALSE(rows(*txn).get(1));
+      } catch (const model::Rejected&) {
+        ++refused_reads;
+      }
+      return db.status(behind).fault.has_value();
+    }));
+  }
+  CHECK(refused_reads > 0);
+}
+
 TEST_CASE("an integer may become a decimal, whose scale then changes only through a layout") {
   using Cents = model::Decimal<2>;
   using Mills = model::Decimal<3>;

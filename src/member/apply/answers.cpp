@@ -47,6 +47,7 @@ void Answers::release(Index published, EndedCalls& ended, Executor* executor) {
 /// Completes the call if this process still waits for it.
 void Answers::end_call(state::Outcome& outcome, Duration now, EndedCalls& ended) {
   if (outcome.call.sequence == 0) {
+    has_session_ = true;
     ended.session_outcomes.push_back(std::move(outcome.result));
   } else if (auto done = calls_.take(outcome.call.sequence)) {
     command_.add(now - done->begun);

@@ -1,6 +1,7 @@
 // Keeps the outcomes of this process' calls until their entries are published, and then completes the calls.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <vector>
 
@@ -35,6 +36,8 @@ class Answers {
   void forget_from(Index index);
   /// Completes the calls up to this entry. If `executor` is set, this is its task, which may then go on with the loop.
   void release(Index published, EndedCalls& ended, Executor* executor);
+  /// Whether the session of this process was published. The member then has all entries from before its start. Thread: any.
+  bool has_session() const { return has_session_; }
 
   void report(Metrics& metrics) const;
   /// How long the commands of this process took since the start.
@@ -47,6 +50,7 @@ class Answers {
   Calls& calls_;
   std::vector<state::Outcome> held_;  ///< in log order
   Index held_through_;
+  std::atomic<bool> has_session_ = false;
   Histogram completion_, command_;
 };
 

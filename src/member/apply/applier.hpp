@@ -59,9 +59,11 @@ class Applier {
     std::function<bool()> hold_back;
     /// Runs for what is being published, before a caller gets its result. May be empty.
     std::function<Result<void>(Term, const DigestAt&)> note;
-    /// Runs on the apply executor for a snapshot that is to replace the database, and after records that another program may
-    /// have made have changed the schema. May be empty.
+    /// Runs on the apply executor for a snapshot that is to replace the database, and after the schema was changed by entries that
+    /// this member has missed, or by records that another program may have made. May be empty.
     state::Store::Check check_program;
+    /// Runs there instead if the missed entries have left the schema as it was. May be empty.
+    std::function<Result<void>()> check_caught_up;
   };
   Applier(Loop& loop, Executor& executor, state::Store& store, Calls& calls, const Options& options, Events events);
 
@@ -145,6 +147,7 @@ class Applier {
   Result<bool> run(std::span<const raft::Entry> batch, bool is_confirmed);
   void add_votes(Index first, std::span<const agreement::Vote> votes);
   Result<void> published();
+  Result<void> check_program();
   void answer(Executor* executor, std::uint64_t bytes);
   void show();
   Result<Report> install_now(state::Directory& directory, const state::Applied& received, bool& half_way);
@@ -187,7 +190,8 @@ class Applier {
   bool is_blocked_ = false;
   std::optional<Error> lacking_;
   Index foreign_through_;              ///< the last record that this run has not made itself
-  std::uint64_t checked_revision_;     ///< of the schema before those records
+  std::uint64_t checked_revision_;     ///< of the schema before those records, or before the missed entries
+  bool is_catching_up_ = true;         ///< until the session of this run
   std::multimap<Index, Seen> sights_;  ///< see read_at()
   std::error_code full_;               ///< as last reported to Events::full
   bool paused_ = false;

@@ -18,6 +18,7 @@ Applier::Events completed(const datadir::DataDir& data_dir, Applier::Events even
   events.check_program = [&program = data_dir.program()](const state::Store& received) {
     return program.check_snapshot(received);
   };
+  events.check_caught_up = [&program = data_dir.program()] { return program.check_caught_up(); };
   events.note = [&log = data_dir.log()](Term term, const DigestAt& mark) { return log.note_applied(term, mark); };
   return events;
 }

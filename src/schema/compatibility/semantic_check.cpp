@@ -14,7 +14,9 @@
 #include "schema/compatibility/retyping.hpp"
 #include "schema/compatibility/type_check.hpp"
 #include "schema/declared/declared.hpp"
+#include "state/txn/table_access.hpp"
 #include "state/txn/txn_state.hpp"
+#include "state/values/readers_program.hpp"
 #include "state/values/row_errors.hpp"
 #include "state/values/shape.hpp"
 
@@ -188,6 +190,20 @@ TableChange change_of(const detail::TableDeclaration& table, const StoredTable& 
     all.is_any = all.is_any || (is_used && own->key_type != index.key_type);
   }
   return all;
+}
+
+void require_same_meanings(const Table& rows, std::string_view name, const KnownTable& known) {
+  auto& txn = static_cast<detail::ReadTxnState&>(detail::TableAccess::state_of(rows));
+  const ReadersProgram* const program = txn.database().program();
+  if (program != nullptr && program->checks_meanings && program->tables.contains(name)) {
+    const TableChange change =
+        change_of(*program->tables.find(name)->second, known.stored, txn.catalog().schema->notes());
+    if (change.conflict && !change.is_about_name) {
+      if (rows.empty()) return;
+      throw model::Rejected(Errc::version_unsupported, incompatibility_error(*change.conflict).message());
+    }
+  }
+  known.is_understood.store(true, std::memory_order_relaxed);
 }
 
 Misreading missing_sequence(const detail::Declarations& program, const SchemaNotes& notes) {

@@ -26,6 +26,10 @@ struct TableChange {
 };
 TableChange change_of(const detail::TableDeclaration& table, const StoredTable& stored, const SchemaNotes& notes);
 
+/// Throws if a reader would misread the rows. A start cannot rule that out, because it sees only the data that its member has, and
+/// the entries that the member has missed may record other meanings.
+void require_same_meanings(const Table& rows, std::string_view name, const KnownTable& known);
+
 /// Returns a message if the program lacks a recorded sequence.
 std::optional<std::string> missing_sequence(const detail::Declarations& program, const SchemaNotes& notes);
 

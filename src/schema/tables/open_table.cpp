@@ -12,6 +12,7 @@
 #include "commands/declarations.hpp"
 #include "schema/compatibility/retyping.hpp"
 #include "schema/compatibility/rollout.hpp"
+#include "schema/compatibility/semantic_check.hpp"
 #include "schema/compatibility/type_check.hpp"
 #include "schema/declared/declared.hpp"
 #include "schema/declared/duplicates.hpp"
@@ -119,6 +120,8 @@ OpenTable::OpenTable(const Table& rows, const Opener& opener) : rows_(rows), nam
     }
     known->accepted.store(opener.fingerprint, std::memory_order_relaxed);
   }
+  if (command == nullptr && !known->is_understood.load(std::memory_order_relaxed))
+    state::require_same_meanings(rows_, name_, *known);
   known_ = known;
   tag_ = tag_of_layout(stored.format.layout);
   has_indexes_ = !stored.indexes.empty() || stored.rule_list;

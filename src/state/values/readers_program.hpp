@@ -10,9 +10,11 @@ namespace flotilla::state {
 
 /// Thread: any.
 struct ReadersProgram {
-  explicit ReadersProgram(const Commands& commands) : tables(detail::Declarations::of(commands).tables) {}
+  ReadersProgram(const Commands& commands, bool checks)
+      : tables(detail::Declarations::of(commands).tables), checks_meanings(checks) {}
 
   const decltype(detail::Declarations::tables) tables;
+  const bool checks_meanings;  ///< reads of a table fail if this program would give its values another meaning
   std::once_flag has_cache;
   std::unique_ptr<detail::StatementCache> cache;  ///< it refers to `tables`
 };

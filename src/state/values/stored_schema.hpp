@@ -224,6 +224,8 @@ struct KnownTable {
   std::uint64_t hash = 0;  ///< of the name and all fields except the step
   /// The fingerprint of the last declaration that was found compatible. Thread: any.
   mutable std::atomic<std::uint64_t> accepted = 0;
+  /// A reader has found that the program gives the stored values their meaning. Thread: any.
+  mutable std::atomic<bool> is_understood = false;
 };
 
 /// The schema rows of all tables, as of one transaction. Copies share their KnownTable objects.
