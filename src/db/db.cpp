@@ -271,18 +271,21 @@ std::future<Result<void>> DB::compact() {
   return ask(impl_, [&](auto done) { impl_->compact(std::move(done)); });
 }
 
-std::future<Result<void>> DB::backup(const std::filesystem::path& path) {
-  return ask(impl_, [&](auto done) { impl_->backup(path, std::move(done)); });
+std::future<Result<void>> DB::backup(const std::filesystem::path& path, Consistency consistency) {
+  return ask(impl_, [&](auto done) { impl_->backup(path, consistency, std::move(done)); });
 }
 
-std::future<Result<Backup>> DB::backup() {
+std::future<Result<Backup>> DB::backup(Consistency consistency) {
   if (!impl_) return already<Backup>(moved_from());
   if (impl_->forked()) return already<Backup>(Error(Errc::forked));
   if (impl_->would_block_itself()) return already<Backup>(Error(Errc::would_deadlock));
   const auto promise = std::make_shared<std::promise<Result<Backup>>>();
   auto future = promise->get_future();
-  // Not as a copy that others wait for, because the caller may keep the result while it asks for the next one.
-  db::make_backup(*impl_, db::Job::Kind::scan, [promise](Result<Backup> made) { promise->set_value(std::move(made)); });
+  impl_->reach(consistency, [&impl = *impl_, promise](const Result<void>& reached) {
+    if (!reached) return promise->set_value(fail(reached.error()));
+    // Not as a copy that others wait for, because the caller may keep the result while it asks for the next one.
+    db::make_backup(impl, db::Job::Kind::scan, [promise](Result<Backup> made) { promise->set_value(std::move(made)); });
+  });
   return future;
 }
 

@@ -390,7 +390,12 @@ void DbImpl::compact(Done done) {
   member_->compact(std::move(done));
 }
 
-void DbImpl::backup(const std::filesystem::path& path, Done done) {
+void DbImpl::reach(Consistency consistency, Done done) {
+  if (consistency == Consistency::local) return done({});
+  barrier([done = std::move(done)](const Result<Index>& reached) { done(reached.map([](Index) {})); }, {});
+}
+
+void DbImpl::backup(const std::filesystem::path& path, Consistency consistency, Done done) {
   if (auto refused = refuse()) return done(fail(std::move(*refused)));
   std::error_code code;
   auto absolute = std::filesystem::absolute(path, code);  // the process may change its directory
@@ -401,7 +406,9 @@ void DbImpl::backup(const std::filesystem::path& path, Done done) {
                                  "directory, where a member may remove it",
                                  path.string())));
   }
-  member_->backup(std::move(absolute), std::move(done));
+  reach(consistency, [this, absolute = std::move(absolute), done = std::move(done)](const Result<void>& reached) {
+    reached ? backup_inside(absolute, done, {}) : done(reached);
+  });
 }
 
 void DbImpl::backup_inside(const std::filesystem::path& path, Done done, files::Cancelled cancelled) {

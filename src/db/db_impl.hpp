@@ -72,8 +72,10 @@ class DbImpl {
   using Done = std::function<void(Result<void>)>;
   void change(member::Change change, Done done, const CallOptions& call, files::Cancelled cancelled = {});
   void compact(Done done);
-  void backup(const std::filesystem::path& path, Done done);
-  /// The same, but `path` is in the data directory. The caller removes it.
+  /// Calls `done` when a local read has this consistency.
+  void reach(Consistency consistency, Done done);
+  void backup(const std::filesystem::path& path, Consistency consistency, Done done);
+  /// A local one, whose `path` may be in the data directory. The caller then removes it.
   void backup_inside(const std::filesystem::path& path, Done done, files::Cancelled cancelled);
   void checkpoint(Done done);
   Result<Subscription> subscribe(Subscribe wanted, FeedHandler handler);

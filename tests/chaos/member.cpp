@@ -155,7 +155,7 @@ class Service {
       return db_.transfer_leadership(words.size() > 1 ? std::optional(id(1)) : std::nullopt).get();
     if (verb == "compact") return db_.compact().get();
     if (verb == "checkpoint") return db_.checkpoint().get();
-    if (verb == "backup") return db_.backup(words.at(1)).get();
+    if (verb == "backup") return db_.backup(words.at(1), flotilla::Consistency::local).get();
     if (verb == "proxy" && chaos::change_proxy(words.at(1))) return {};
     return fail(Errc::invalid_argument, "there is no request " + verb);
   }

@@ -151,7 +151,6 @@ TEST_CASE_FIXTURE(Bank, "a client calls a typed command") {
 }
 
 TEST_CASE_FIXTURE(Bank, "a member writes a backup") {
-  db.barrier().get().value();  // otherwise, a member that is cut off would save old data
   Result<void> saved = db.backup(directory / "orders.backup").get();
   CHECK(saved);
 }

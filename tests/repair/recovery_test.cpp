@@ -421,6 +421,19 @@ TEST_CASE("the future of a backup fails with would_deadlock inside a completion"
   CHECK(backup.error() == Errc::would_deadlock);
 }
 
+TEST_CASE("a member without a majority makes a backup only if that may be old") {
+  const TempDir dir;
+  Cluster cluster(3, [](Options& options) { options.command_timeout = std::chrono::seconds(1); });
+  REQUIRE(cluster[0].command("put", {"a", "1"}, {.timeout = std::chrono::minutes(1)}).get());
+  cluster.stop(1);
+  cluster.stop(2);
+  auto saved = cluster[0].backup(dir / "backup");
+  CHECK_FALSE(cluster[0].backup().get());
+  CHECK_FALSE(saved.get());
+  CHECK_FALSE(std::filesystem::exists(dir / "backup"));
+  CHECK(cluster[0].backup(dir / "backup", Consistency::local).get());
+}
+
 TEST_CASE("a backup is refused inside the data directory, where a member may remove it") {
   const TempDir dir;
   DB db = DB::open(test_options(dir / "data"), test_commands()).value();

@@ -60,7 +60,7 @@ TEST_CASE("a value that has changed on the disk does not get into a backup") {
   DB db = DB::open(test_options(directory / "data"), test_commands()).value();
   put_balance(db);
   flip_balance(directory / "data");
-  const auto made = db.backup(directory / "backup").get();
+  const auto made = db.backup(directory / "backup", Consistency::local).get();
   REQUIRE_FALSE(made);
   CHECK(made.error() == Errc::damaged);
   CHECK(has(made.error().message(), "in table t"));
@@ -143,7 +143,7 @@ TEST_CASE("a sole voter does not start with a value that has changed on the disk
   DB joined = DB::open(joining, test_commands()).value();
   CHECK(joined.get("t", "alice", Consistency::linearizable).value() == "balance 900");  // the log says 100
   put_balance(db);
-  CHECK(db.backup(directory / "backup").get());
+  CHECK(db.backup(directory / "backup", Consistency::local).get());
 }
 
 TEST_CASE("a member that starts with a changed value repairs itself, even if it has the only complete log") {
@@ -172,7 +172,7 @@ TEST_CASE("a member repairs itself after a backup or a comparison has found a ch
     REQUIRE(cluster[i].barrier().get());
     flip_balance(cluster.options(i).data_dir);
   }
-  CHECK_FALSE(cluster[1].backup(directory / "backup").get());
+  CHECK_FALSE(cluster[1].backup(directory / "backup", Consistency::local).get());
   eventually([&] { return is_repaired(cluster[1]); });
   const Ran compared = flotilla_program("compare --connect " + cluster.options(0).listen);
   CHECK_MESSAGE(has(compared.output, "DAMAGED " + cluster.options(2).listen), compared.output);
@@ -227,7 +227,7 @@ TEST_CASE("an only voter that has found damage keeps its log, and finds the dama
     DB db = DB::open(options, test_commands()).value();
     put_balance(db);
     flip_balance(options.data_dir);
-    REQUIRE_FALSE(db.backup(directory / "backup").get());
+    REQUIRE_FALSE(db.backup(directory / "backup", Consistency::local).get());
     eventually([&] { return db.status().diverged.has_value(); });
     for (int i = 0; i < 30; ++i) REQUIRE(db.command("put", {"filler", std::string(20'000, 'f')}).get());
     const Index filled = db.status().last_index;
@@ -255,7 +255,7 @@ TEST_CASE("damage is remembered even if the database is closed at once") {
     put_balance(db);
     REQUIRE(db.checkpoint().get());
     flip_balance(options.data_dir);
-    REQUIRE_FALSE(db.backup(directory / "backup").get());
+    REQUIRE_FALSE(db.backup(directory / "backup", Consistency::local).get());
     CHECK(std::filesystem::exists(options.data_dir / "state" / "damaged"));
     CHECK_FALSE(db.compact().get());  // before the next tick
   }
@@ -275,9 +275,9 @@ TEST_CASE("known damage is not forgotten when a command clears its table") {
     DB db = DB::open(options, commands).value();
     put_balance(db);
     flip_balance(options.data_dir);
-    REQUIRE_FALSE(db.backup(directory / "backup").get());
+    REQUIRE_FALSE(db.backup(directory / "backup", Consistency::local).get());
     REQUIRE(db.command("archive", {}).get());
-    CHECK_FALSE(db.backup(directory / "backup").get());
+    CHECK_FALSE(db.backup(directory / "backup", Consistency::local).get());
     const Index archived = db.status().applied_index;
     REQUIRE(db.command("put", {"filler", std::string(20'000, 'f')}).get());  // makes a checkpoint due
     eventually([&] { return db.status().checkpoint_index >= archived; });
@@ -296,7 +296,7 @@ TEST_CASE("a damaged database keeps its last sound checkpoint when it is asked f
     REQUIRE(db.checkpoint().get());  // the next one is not due for a while
     put_balance(db);
     flip_balance(options.data_dir);
-    REQUIRE_FALSE(db.backup(directory / "backup").get());
+    REQUIRE_FALSE(db.backup(directory / "backup", Consistency::local).get());
     const auto taken = db.checkpoint().get();
     CHECK((!taken && taken.error() == Errc::damaged));
   }
@@ -315,7 +315,7 @@ TEST_CASE("a damaged database keeps its last sound checkpoint when it writes a d
       REQUIRE(db.checkpoint().get());
       put_balance(db);
       flip_balance(options.data_dir);
-      REQUIRE_FALSE(db.backup(directory / "backup").get());
+      REQUIRE_FALSE(db.backup(directory / "backup", Consistency::local).get());
       REQUIRE(std::filesystem::remove(options.data_dir / name));
       eventually([&] { return db.status().fault.has_value(); });
     }
@@ -334,7 +334,7 @@ TEST_CASE("a damaged database saves its newest commands if its file and its log 
     put_balance(db);
     REQUIRE(db.command("put", {"newest", "1"}).get());
     flip_balance(options.data_dir);
-    REQUIRE_FALSE(db.backup(directory / "backup").get());
+    REQUIRE_FALSE(db.backup(directory / "backup", Consistency::local).get());
     REQUIRE(std::filesystem::remove(options.data_dir / "state/data.mdb"));
     std::filesystem::rename(options.data_dir / "log", directory / "gone");
   }
@@ -373,7 +373,7 @@ TEST_CASE("a request id that has changed on the disk is found, and can be salvag
   REQUIRE(cluster[0].checkpoint().get());
   flip_balance(options.data_dir);
   SUBCASE("by a backup") {
-    CHECK_FALSE(cluster[0].backup(cluster.path() / "backup").get());
+    CHECK_FALSE(cluster[0].backup(cluster.path() / "backup", Consistency::local).get());
   }
   SUBCASE("by a comparison") {
     CHECK(has(flotilla_program("compare -c " + options.listen).output, "__flotilla"));
