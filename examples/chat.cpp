@@ -2,6 +2,7 @@
 #include <iostream>
 
 #include <flotilla/asio.hpp>
+#include <flotilla/model.hpp>
 
 using namespace flotilla;
 namespace asio = boost::asio;
@@ -12,9 +13,10 @@ struct Guest {
   AsioSubscription room;
 };
 
-Result<Bytes> say(WriteTxn& txn, const Args& args) {
-  txn.notify("room", Bytes(args[0]) + ": " + Bytes(args[1]));
-  return Bytes();
+constexpr Command<void(std::string, std::string)> say{"say", "name", "line"};
+
+void run_say(WriteTxn& txn, const std::string& name, const std::string& line) {
+  txn.notify("room", name + ": " + line);
 }
 
 /// Turns each line from a guest into a command. The read throws when the guest leaves or a line is too long.
@@ -22,7 +24,7 @@ asio::awaitable<void> listen(DB& db, std::shared_ptr<Guest> guest) {
   AsioStream& stream = guest->stream;
   for (std::string text, name = stream.stream().remote();;) {
     const auto size = co_await asio::async_read_until(stream, asio::dynamic_buffer(text, 1000), '\n', use_awaitable);
-    const Result<Bytes> said = co_await async_command(db, Call("say", name, text.substr(0, size)), use_awaitable);
+    const Result<void> said = co_await db.async_call(say, name, text.substr(0, size), use_awaitable);
     if (!said) std::cerr << said.error().message() << "\n";
     text.erase(0, size);
   }
@@ -45,7 +47,7 @@ int main(int argc, char** argv) {
   if (argc < 3) return std::cerr << "usage: chat DIRECTORY OWN_ADDRESS [ADDRESS_OF_EACH_MEMBER...]\n", 64;
   Options options{.data_dir = argv[1], .listen = argv[2]};
   options.cluster.assign(argv + (argc > 3 ? 3 : 2), argv + argc);
-  DB db = DB::open(options, Commands().add("say", say)).value();
+  DB db = DB::open(options, Commands().add(say, run_say)).value();
   const auto welcome = [&db](Stream stream) {
     const std::shared_ptr<Guest> guest(new Guest{AsioStream(std::move(stream)), {db, {.topic = "room"}}});
     asio::co_spawn(guest->stream.get_executor(), serve(db, guest), asio::detached);

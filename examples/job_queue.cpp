@@ -21,6 +21,9 @@ struct Claim {
   Job job;
   model::LeaseId lease = 0;
 };
+struct NoJob {
+  static constexpr std::string_view error_name = "no_job";
+};
 
 constexpr auto ready = model::table<JobId, Job>("ready");
 constexpr auto leased = model::table<JobId, Claim>("leased");
@@ -38,7 +41,7 @@ JobId run_submit(WriteTxn& txn, const std::string& task) {
 
 Result<Job> run_claim(WriteTxn& txn, std::chrono::milliseconds duration) {
   const auto oldest = ready(txn).first();
-  if (!oldest) return fail(Errc::not_found, "no job is ready");  // a waiting call tries again when `ready` changes
+  if (!oldest) return model::reject(NoJob());  // a waiting call tries again when `ready` changes
   Job job = oldest->second;
   ++job.attempt;
   ready(txn).remove(job.id);

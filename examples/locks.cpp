@@ -11,6 +11,10 @@ struct Lock {
   std::string owner;
   model::LeaseId lease = 0;  // increases whenever the lock changes hands
 };
+struct Taken {
+  std::string owner;
+  static constexpr std::string_view error_name = "taken";
+};
 
 constexpr auto locks = model::table<std::string, Lock>("locks");
 constexpr auto plans = model::table<std::string, std::string>("plans");
@@ -23,7 +27,7 @@ constexpr Command<bool(model::LeaseId, std::string)> publish{"publish"};
 Result<model::LeaseId> run_acquire(WriteTxn& txn, const std::string& name, const std::string& owner,
                                    std::chrono::milliseconds lifetime) {
   // A waiting call tries again when the row changes.
-  if (const auto lock = locks(txn).get(name)) return fail(Errc::not_found, lock->owner + " has the lock");
+  if (const auto lock = locks(txn).get(name)) return model::reject(Taken{lock->owner});
   const model::LeaseId lease = model::grant_lease(txn, lifetime, unlock(name));
   locks(txn).put(name, {owner, lease});
   return lease;
@@ -52,7 +56,9 @@ int main() {
   model::KeptLease alice = campaign(db, "alice", 3s);
   const model::LeaseId alices_lease = alice.id();
   std::cout << "alice leads\n";
-  std::cout << "bob is refused: " << db.call(acquire, "scheduler", "bob", 1min).error().message() << "\n";
+  const Result<model::LeaseId> refused = db.call(acquire, "scheduler", "bob", 1min);
+  if (const auto taken = refused ? std::nullopt : model::error_as<Taken>(refused.error()))
+    std::cout << "bob is refused: " << taken->owner << " has the lock\n";
 
   alice = {};  // Alice stalls, and renews her lease no more
   model::KeptLease bob = campaign(db, "bob", 1min);

@@ -4,10 +4,17 @@
 #include <thread>
 
 #include <flotilla/flotilla.hpp>
-#include <flotilla/standard.hpp>
+#include <flotilla/model.hpp>
 
 using namespace flotilla;
 using namespace std::chrono_literals;
+
+constexpr auto capitals = model::table<std::string, std::string>("capitals");
+constexpr Command<void(std::string, std::string)> set_capital{"set_capital", "country", "city"};
+
+void run_set_capital(WriteTxn& txn, const std::string& country, const std::string& city) {
+  capitals(txn).put(country, city);
+}
 
 constexpr Tag lookup_tag = 0x80;  // the first byte of a connection selects the service
 
@@ -21,10 +28,16 @@ Result<Bytes> read_frame(Stream& stream) {
   return length ? stream.read_exactly(static_cast<unsigned char>(length->front()), 10s) : length;
 }
 
+Result<std::string> capital_of(DB& db, const std::string& country) {
+  return db.read(Consistency::linearizable).map([&](const ReadTxn& txn) {
+    return capitals(txn).get(country).value_or("unknown");
+  });
+}
+
 void serve(DB& db, Stream client) {
-  while (const Result<Bytes> key = read_frame(client)) {
-    const auto value = db.get("capitals", *key, Consistency::linearizable);
-    if (!value || !write_frame(client, value->value_or("unknown"))) return;
+  while (const Result<Bytes> country = read_frame(client)) {
+    const Result<std::string> city = capital_of(db, *country);
+    if (!city || !write_frame(client, *city)) return;
   }
 }
 
@@ -39,8 +52,9 @@ void ask(const Address& server) {
 
 int main(int argc, char** argv) {
   if (argc != 2) return std::cerr << "usage: protocol ADDRESS\n", 64;
-  DB db = DB::open({.data_dir = "protocol.data", .listen = argv[1], .cluster = {argv[1]}}, standard_commands()).value();
-  db.command("put", {"capitals", "Peru", "Lima"}).get().value();
+  const Options options{.data_dir = "protocol.data", .listen = argv[1], .cluster = {argv[1]}};
+  DB db = DB::open(options, Commands().add(capitals).add(set_capital, run_set_capital)).value();
+  db.call(set_capital, "Peru", "Lima").value();
 
   StreamListener listener = db.streams().listen(lookup_tag).value();
   const std::jthread server([&] {

@@ -29,8 +29,8 @@ asio::awaitable<std::string> add(DB& db, std::string name, unsigned points) {
 asio::awaitable<std::string> get(DB& db, std::string name) {
   const Result<Index> current = co_await async_barrier(db, use_awaitable);  // makes the local read linearizable
   if (!current) co_return current.error().message();
-  const auto total = db.get(scores, name);
-  co_return total ? std::to_string(total->value_or(0)) : total.error().message();
+  const Result<ReadTxn> txn = db.read();
+  co_return txn ? std::to_string(scores(*txn).get(name).value_or(0)) : txn.error().message();
 }
 
 asio::awaitable<std::string> reply_to(DB& db, std::string line) {

@@ -6,7 +6,7 @@
 #include <string>
 
 #include <flotilla/asio.hpp>
-#include <flotilla/standard.hpp>
+#include <flotilla/model.hpp>
 
 #include <boost/beast/core.hpp>
 #include <boost/beast/http.hpp>
@@ -16,6 +16,13 @@ namespace asio = boost::asio;
 namespace http = boost::beast::http;
 using asio::use_awaitable;
 using Answer = http::response<http::string_body>;
+
+constexpr auto pages = model::table<std::string, std::string>("pages");
+constexpr Command<void(std::string, std::string)> store{"store", "path", "text"};
+
+void run_store(WriteTxn& txn, const std::string& path, const std::string& text) {
+  pages(txn).put(path, text);
+}
 
 Answer answer(http::status status, const std::string& text) {
   Answer made(status, 11);
@@ -27,12 +34,13 @@ Answer answer(http::status status, const std::string& text) {
 asio::awaitable<Answer> answer_to(DB& db, const http::request<http::string_body>& request) {
   const std::string page(request.target());
   if (request.method() == http::verb::get) {
-    const auto found = db.get("pages", page);
-    if (!found) co_return answer(http::status::service_unavailable, found.error().message() + "\n");
-    co_return *found ? answer(http::status::ok, **found) : answer(http::status::not_found, "no page\n");
+    const Result<ReadTxn> txn = db.read();
+    if (!txn) co_return answer(http::status::service_unavailable, txn.error().message() + "\n");
+    const auto found = pages(*txn).get(page);
+    co_return found ? answer(http::status::ok, *found) : answer(http::status::not_found, "no page\n");
   }
   if (request.method() != http::verb::put) co_return answer(http::status::method_not_allowed, "GET or PUT\n");
-  const Result<Bytes> stored = co_await async_command(db, Call("put", "pages", page, request.body()), use_awaitable);
+  const Result<void> stored = co_await db.async_call(store, page, request.body(), use_awaitable);
   if (!stored) co_return answer(http::status::service_unavailable, stored.error().message() + "\n");
   co_return answer(http::status::created, "stored\n");
 }
@@ -57,7 +65,7 @@ int main(int count, char** words) {
   options.data_dir = words[1];
   options.listen = words[2];
   options.cluster = {words[2]};
-  Result<DB> db = DB::open(options, standard_commands());
+  Result<DB> db = DB::open(options, Commands().add(pages).add(store, run_store));
   if (!db) return std::cerr << db.error().message() << "\n", EXIT_FAILURE;
   if (Result<void> ready = db->wait_ready(); !ready) return std::cerr << ready.error().message() << "\n", EXIT_FAILURE;
   const auto serve_client = [&db](Stream stream) {

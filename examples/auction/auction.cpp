@@ -59,14 +59,22 @@ struct Closed {
   Id lot = 0;
   static constexpr std::string_view error_name = "closed";
 };
+struct BadField {
+  std::string field;
+  static constexpr std::string_view error_name = "bad_field";
+};
+struct NotYours {
+  Id lot = 0;
+  static constexpr std::string_view error_name = "not_yours";
+};
 
 constexpr Command<Id(NewLot)> open_lot{"open_lot"};
 constexpr Command<Id(Offer)> bid{"bid"};
 constexpr Command<Lot(Id)> close_lot{"close_lot"};
 
 Result<Id> run_open_lot(WriteTxn& txn, const NewLot& lot) {
-  if (lot.title.empty() || lot.title.size() > 200) return fail(Errc::invalid_argument, "a title has 1 to 200 bytes");
-  if (lot.price < 0) return fail(Errc::invalid_argument, "the price must not be negative");
+  if (lot.title.empty() || lot.title.size() > 200) return model::reject(BadField{"title"});
+  if (lot.price < 0) return model::reject(BadField{"price"});
   const Id id = lot_ids.next(txn);
   lots(txn).put(id, {id, lot.title, std::string(txn.caller()), lot.price, std::nullopt, true});
   return id;
@@ -85,7 +93,7 @@ Result<Id> run_bid(WriteTxn& txn, const Offer& offer) {
 }
 
 Result<Lot> run_close_lot(WriteTxn& txn, Id id) {
-  if (lots(txn).at(id).seller != txn.caller()) return fail(Errc::command_failed, "only its seller may close a lot");
+  if (lots(txn).at(id).seller != txn.caller()) return model::reject(NotYours{id});
   return lots(txn).update(id, [](Lot& lot) { lot.is_open = false; });
 }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <limits>
 #include <string>
+#include <string_view>
 
 #include <flotilla/flotilla.hpp>
 #include <flotilla/model.hpp>
@@ -17,11 +18,19 @@ inline constexpr auto accounts = model::table<std::string, Cents>("accounts");
 inline constexpr Command<Cents(std::string, Cents)> deposit{"deposit"};
 inline constexpr Command<Cents(std::string, std::string, Cents)> transfer{"transfer", "from", "to", "cents"};
 
+struct BadAmount {
+  Cents amount = 0;
+  static constexpr std::string_view error_name = "bad_amount";
+};
+struct Overdrawn {
+  Cents balance = 0;
+  static constexpr std::string_view error_name = "overdrawn";
+};
+
 /// Returns the new balance.
 inline Result<Cents> run_deposit(WriteTxn& txn, const std::string& to, Cents amount) {
   const Cents balance = accounts(txn).get(to).value_or(0);
-  if (amount <= 0) return fail(Errc::invalid_argument, "the amount must be positive");
-  if (amount > std::numeric_limits<Cents>::max() - balance) return fail(Errc::command_failed, "the account is full");
+  if (amount <= 0 || amount > std::numeric_limits<Cents>::max() - balance) return model::reject(BadAmount{amount});
   accounts(txn).put(to, balance + amount);
   return balance + amount;
 }
@@ -29,8 +38,8 @@ inline Result<Cents> run_deposit(WriteTxn& txn, const std::string& to, Cents amo
 /// Returns the sender's new balance.
 inline Result<Cents> run_transfer(WriteTxn& txn, const std::string& from, const std::string& to, Cents amount) {
   const Cents balance = accounts(txn).get(from).value_or(0);
-  if (amount <= 0) return fail(Errc::invalid_argument, "the amount must be positive");
-  if (amount > balance) return fail(Errc::command_failed, from + " has only " + std::to_string(balance));
+  if (amount <= 0) return model::reject(BadAmount{amount});
+  if (amount > balance) return model::reject(Overdrawn{balance});
   accounts(txn).put(from, balance - amount);
   if (auto paid = run_deposit(txn, to, amount); !paid) return paid;  // an error rolls back the line above, too
   return accounts(txn).at(from);

@@ -2,108 +2,54 @@
 
 #include <algorithm>
 #include <chrono>
-#include <optional>
-#include <set>
 #include <utility>
-
-#include "flotilla/txn.hpp"
 
 namespace catalog {
 
-using flotilla::Args;
 using flotilla::Bytes;
 using flotilla::Client;
-using flotilla::Errc;
 using flotilla::fail;
 using flotilla::Result;
-using flotilla::Rows;
 using flotilla::WriteTxn;
 
 namespace {
 
-constexpr std::string_view packages_table = "packages";
-constexpr std::string_view revisions_table = "revisions";
-constexpr std::string_view section_table = "by_section";
-constexpr std::string_view dependency_table = "by_dependency";
-
-std::optional<Identity> parse_identity(std::string_view text) {
-  if (text == "installed") return Identity::installed;
-  if (text == "archive") return Identity::archive;
-  return std::nullopt;
-}
-
-/// Returns the names of all packages that a record depends on, each once.
-std::set<std::string> dependency_names(const Package& package) {
-  std::set<std::string> names;
-  for (const auto* field : {&package.pre_depends, &package.depends}) {
+Result<std::string> run_upsert_package(WriteTxn& txn, Identity identity, const std::string& record) {
+  const Result<Package> package = parse_package(record);
+  if (!package) return model::reject(Malformed{package.error().message()});
+  std::string key = record_key(*package, identity);
+  Entry entry{record, packages(txn).get(key).value_or(Entry()).revision + 1, {}, {}};
+  if (!package->section.empty()) entry.section = package->section;
+  for (const auto* field : {&package->pre_depends, &package->depends}) {
     for (const Alternatives& alternatives : *field) {
-      for (const Relation& relation : alternatives) names.insert(relation.name);
+      for (const Relation& relation : alternatives) entry.dependencies.push_back(relation.name);
     }
   }
-  return names;
-}
-
-void unindex(WriteTxn& txn, const std::string& key, const Package& package) {
-  if (!package.section.empty()) txn.duplicates_table(section_table).remove(package.section, key);
-  flotilla::WriteTable by_dependency = txn.duplicates_table(dependency_table);
-  for (const std::string& name : dependency_names(package)) by_dependency.remove(name, key);
-}
-
-void index(WriteTxn& txn, const std::string& key, const Package& package) {
-  if (!package.section.empty()) txn.duplicates_table(section_table).put(package.section, key);
-  flotilla::WriteTable by_dependency = txn.duplicates_table(dependency_table);
-  for (const std::string& name : dependency_names(package)) by_dependency.put(name, key);
-}
-
-/// Removes the index entries of the stored record, if there is one. It was parsed before it was stored, so it is valid.
-Result<bool> unindex_stored(WriteTxn& txn, const std::string& key) {
-  const std::optional<std::string_view> stored = txn.table(packages_table).get(key);
-  if (!stored) return false;
-  const Result<Package> package = parse_package(*stored);
-  if (!package) return fail(package.error());
-  unindex(txn, key, *package);
-  return true;
-}
-
-Result<Bytes> upsert_package(WriteTxn& txn, const Args& args) {
-  if (auto ok = args.expect(2); !ok) return fail(ok.error());
-  const std::optional<Identity> identity = parse_identity(args[0]);
-  if (!identity) return fail(Errc::invalid_argument, "the identity must be \"installed\" or \"archive\"");
-  const Result<Package> package = parse_package(args[1]);
-  if (!package) return fail(package.error());
-  const std::string key = record_key(*package, *identity);
-
-  if (auto ok = unindex_stored(txn, key); !ok) return fail(ok.error());
-  txn.table(packages_table).put(key, args[1]);
-  index(txn, key, *package);
-  flotilla::WriteTable revisions = txn.table(revisions_table);
-  const std::uint64_t before = std::stoull(Bytes(revisions.get(key).value_or("0")));
-  revisions.put(key, std::to_string(before + 1));
+  packages(txn).put(key, entry);
   return key;
 }
 
-Result<Bytes> remove_package(WriteTxn& txn, const Args& args) {
-  if (auto ok = args.expect(1); !ok) return fail(ok.error());
-  const std::string key(args[0]);
-  const Result<bool> stored = unindex_stored(txn, key);
-  if (!stored) return fail(stored.error());
-  if (!*stored) return "absent";
-  txn.table(packages_table).remove(key);
-  txn.table(revisions_table).remove(key);
-  return "removed";
+bool run_remove_package(WriteTxn& txn, const std::string& key) {
+  return packages(txn).remove(key);
 }
 
-/// Calls `use` with each pair that `rows` selects. A large table arrives in several pages.
-template <class Use>
-Result<void> each_row(Client& client, std::string_view table, Rows rows, Use use) {
-  for (bool more = true; more;) {
-    const Result<flotilla::Page> page = client.read(table, rows);
-    if (!page) return fail(page.error());
-    for (const auto& [key, value] : page->rows) use(key, value);
-    more = page->more;
-    rows = page->next;
-  }
-  return {};
+std::vector<std::string> run_dependents(model::Reader txn, const std::string& name) {
+  std::vector<std::string> keys;
+  for (const std::string& key : packages(txn).by(by_dependency, name).keys()) keys.push_back(key);
+  return keys;
+}
+
+struct RevisionPage {
+  Revisions revisions;
+  Bytes next;
+};
+constexpr model::Query<RevisionPage(Bytes)> revision_page{"revision_page"};
+
+RevisionPage run_revision_page(model::Reader txn, const Bytes& next) {
+  const auto page = packages(txn).all().page(1000, next);
+  RevisionPage result{{}, page.next};
+  for (const auto& [key, entry] : page.rows) result.revisions[key] = entry.revision;
+  return result;
 }
 
 }  // namespace
@@ -117,24 +63,20 @@ std::string record_key(const Package& package, Identity identity) {
 
 flotilla::Commands commands() {
   flotilla::Commands all;
-  all.add("upsert_package", upsert_package).add_removing("remove_package", remove_package);
+  all.add(packages).add(upsert_package, run_upsert_package).add_removing(remove_package, run_remove_package);
+  all.add(dependents, run_dependents).add(revision_page, run_revision_page);
   return all;
-}
-
-Result<std::vector<std::string>> dependents(Client& client, const std::string& name) {
-  std::vector<std::string> keys;
-  const Rows of_this_name{.low = name, .high = name + '\0'};
-  const auto done =
-      each_row(client, dependency_table, of_this_name, [&](const Bytes&, const Bytes& key) { keys.push_back(key); });
-  if (!done) return fail(done.error());
-  return keys;
 }
 
 Result<Revisions> revisions(Client& client) {
   Revisions all;
-  const auto done = each_row(client, revisions_table, {},
-                             [&](const Bytes& key, const Bytes& revision) { all[key] = std::stoull(revision); });
-  if (!done) return fail(done.error());
+  Bytes next;
+  do {
+    Result<RevisionPage> page = client.query(revision_page, next);
+    if (!page) return fail(page.error());
+    all.merge(page->revisions);
+    next = page->next;
+  } while (!next.empty());
   return all;
 }
 

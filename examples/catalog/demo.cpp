@@ -204,7 +204,7 @@ Result<void> Demo::compare() {
   for (std::size_t position = 0; position < member_count; ++position) {
     const auto status = clients_[position].status();
     if (!status) return fail(status.error());
-    const auto dependents = catalog::dependents(clients_[position], sought);
+    const auto dependents = clients_[position].query(catalog::dependents, sought);
     if (!dependents) return fail(dependents.error());
     std::map<std::string, std::uint64_t> pairs;
     std::uint64_t hash = 0;

@@ -1,7 +1,6 @@
 #include "loader.hpp"
 
 #include <algorithm>
-#include <array>
 #include <fstream>
 #include <sstream>
 #include <utility>
@@ -64,13 +63,11 @@ void Loader::send(const Record& record) {
     if (failure_) return;
     ++in_progress_;
   }
-  const std::string_view identity = identity_ == Identity::archive ? "archive" : "installed";
-  const std::array<std::string_view, 2> args{identity, record.text};
-  client_.command("upsert_package", args,
-                  [this, key = record.key](const Result<flotilla::Bytes>& result) { ended(key, result); });
+  client_.command(upsert_package(identity_, std::string(record.text)),
+                  [this, key = record.key](const Result<std::string>& result) { ended(key, result); });
 }
 
-void Loader::ended(const std::string& key, const Result<flotilla::Bytes>& result) {
+void Loader::ended(const std::string& key, const Result<std::string>& result) {
   // Notify under the lock: as soon as it is released, load() may return, and this object may be destroyed.
   const std::scoped_lock lock(mutex_);
   --in_progress_;

@@ -54,7 +54,7 @@ class Loader {
 
  private:
   void send(const Record& record);
-  void ended(const std::string& key, const flotilla::Result<flotilla::Bytes>& result);
+  void ended(const std::string& key, const flotilla::Result<std::string>& result);
   void wait_until_below(std::size_t calls);
 
   flotilla::Client& client_;

@@ -60,8 +60,7 @@ Settings settings_of(tpcc::Flags flags) {
       pace == 0 ? flotilla::model::MigrateOptions::adaptive : static_cast<std::uint32_t>(pace),
       std::chrono::milliseconds(flags.number("--pause", 0, 0))};
   flags.expect_no_more();
-  settings.options.command_timeout = 3s;  // the last member of a cluster waits this long before it can end
-  settings.options.auto_migrate = false;  // migrate() below sets the pace, and shows the progress
+  if (pace != 0) settings.options.auto_migrate = false;  // only migrate() can set a pace
   if (settings.options.data_dir.empty()) throw std::invalid_argument("--data is missing");
   return settings;
 }

@@ -47,7 +47,8 @@ class Terminals {
 
   template <class Out>
   void call(const flotilla::CallOf<Out>& what) {
-    db_.command(what, [this](const Result<Out>& result) { end(result); });
+    // The last member of a cluster waits for this timeout before it can end.
+    db_.command(what, [this](const Result<Out>& result) { end(result); }, {.timeout = std::chrono::seconds(3)});
   }
   template <class Out, class In>
   Result<Out> read(Out (*query)(flotilla::model::Reader, const In&), const In& in) try {
@@ -95,8 +96,10 @@ std::vector<flotilla::CallOf<void>> loading_calls(const Scale& scale) {
 }
 
 Result<Scale> load(flotilla::DB& db, const Scale& wanted) {
-  const auto stored = db.get(Tables::scale, 0).value_or(std::nullopt);
-  if (stored && db.get(Tables::districts, {stored->warehouses, district_count}).value_or(std::nullopt)) return *stored;
+  if (const auto txn = db.read()) {
+    const auto stored = Tables::scale(*txn).get(0);
+    if (stored && Tables::districts(*txn).contains({stored->warehouses, district_count})) return *stored;
+  }
   Result<Scale> scale = db.call_until_known(choose_scale(wanted));
   if (!scale) return scale;
   for (const auto& call : loading_calls(*scale)) {

@@ -55,7 +55,8 @@ void Writer::run(const std::string& name) {
   for (std::uint64_t number = 0; !stop_; ++number) {
     const Clock::time_point begin = Clock::now();
     const std::string record = "Package: " + name + std::to_string(number % 1000) + "\nSection: " + name + "\n";
-    const bool done = client_.command("upsert_package", {"installed", record}, {.timeout = 30s}).get().has_value();
+    const bool done =
+        client_.call(catalog::upsert_package(catalog::Identity::installed, record), {.timeout = 30s}).has_value();
     ++(done ? written_ : failed_);
     const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - begin).count();
     if (took > slowest_) slowest_ = took;

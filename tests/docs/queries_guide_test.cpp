@@ -22,6 +22,10 @@ struct Note {
   std::string author;
   std::string text;
 };
+struct NotYours {
+  std::int64_t id = 0;
+  static constexpr std::string_view error_name = "not_yours";
+};
 constexpr auto by_author = model::index("by_author", &Note::author);
 constexpr auto notes = model::table<std::int64_t, Note>("notes", by_author);
 constexpr Command<void(std::int64_t, std::string)> write_note{"write_note"};
@@ -46,7 +50,7 @@ Commands program() {
   commands.add(web, staff);
   commands.add(write_note, [](WriteTxn& txn, std::int64_t id, const std::string& text) -> Result<void> {
     const auto old = notes(txn).get(id);
-    if (old && old->author != txn.caller()) return fail(Errc::command_failed, "this note is not yours");
+    if (old && old->author != txn.caller()) return model::reject(NotYours{id});
     notes(txn).put(id, {std::string(txn.caller()), text});
     return {};
   });

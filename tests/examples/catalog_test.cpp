@@ -21,7 +21,9 @@ struct CatalogTables : flotilla::testing::Scratch {
   CatalogTables() : Scratch(commands()) {}
 
   /// Returns the key.
-  std::string upsert(std::string_view record) { return command("upsert_package", {"installed", record}).value(); }
+  std::string upsert(std::string_view record) {
+    return call(upsert_package, Identity::installed, std::string(record)).value();
+  }
 };
 
 using Pairs = std::set<std::pair<std::string, std::string>>;
@@ -33,9 +35,9 @@ Pairs pairs(const ReadTxn& txn, std::string_view table) {
   return all;
 }
 
-Keys values(const ReadTxn& txn, std::string_view table, std::string_view key) {
+Keys keys_in(const auto& selection) {
   Keys all;
-  for (const auto& [found, value] : txn.table(table).values(key)) all.emplace_back(value);
+  for (const std::string& key : selection.keys()) all.push_back(key);
   return all;
 }
 
@@ -51,22 +53,31 @@ struct Model {
   std::map<std::string, std::pair<std::string, std::uint64_t>> records;  // key -> record, revision
 
   void check(const ReadTxn& txn) const {
-    Pairs packages, revisions, sections, dependencies;
+    std::map<std::string, Keys> sections;
+    std::map<std::string, std::set<std::string>> dependencies;
+    std::size_t in_sections = 0, in_dependencies = 0;
     for (const auto& [key, entry] : records) {
       const Package package = parse_package(entry.first).value();
-      packages.emplace(key, entry.first);
-      revisions.emplace(key, std::to_string(entry.second));
-      if (!package.section.empty()) sections.emplace(package.section, key);
+      CHECK(packages(txn).at(key).record == entry.first);
+      CHECK(packages(txn).at(key).revision == entry.second);
+      if (!package.section.empty()) sections[package.section].push_back(key);
       for (const auto& field : {package.depends, package.pre_depends}) {
         for (const auto& alternatives : field) {
-          for (const auto& relation : alternatives) dependencies.emplace(relation.name, key);
+          for (const auto& relation : alternatives) dependencies[relation.name].insert(key);
         }
       }
     }
-    CHECK(pairs(txn, "packages") == packages);
-    CHECK(pairs(txn, "revisions") == revisions);
-    CHECK(pairs(txn, "by_section") == sections);
-    CHECK(pairs(txn, "by_dependency") == dependencies);
+    for (const auto& [section, keys] : sections) {
+      CHECK(keys_in(packages(txn).by(by_section, section)) == keys);
+      in_sections += keys.size();
+    }
+    for (const auto& [name, keys] : dependencies) {
+      CHECK(keys_in(packages(txn).by(by_dependency, name)) == Keys(keys.begin(), keys.end()));
+      in_dependencies += keys.size();
+    }
+    CHECK(packages(txn).size() == records.size());
+    CHECK(packages(txn).by(by_section).count() == in_sections);
+    CHECK(packages(txn).by(by_dependency).count() == in_dependencies);
   }
 };
 
@@ -116,13 +127,13 @@ TEST_SUITE("examples.catalog") {
     db.upsert("Package: bash\nArchitecture: amd64\nSection: shells\nPre-Depends: libc6 (>= 1)\nDepends: libc6\n");
 
     const ReadTxn txn = db.read();
-    CHECK(txn.table("packages").size() == 4);
-    CHECK(txn.table("packages").get("libc6:i386")->find("i386") != std::string_view::npos);
-    CHECK_FALSE(txn.table("packages").contains("libc6"));
-    CHECK(values(txn, "by_section", "libs") == Keys{"libc6:amd64", "libc6:i386"});
-    CHECK(values(txn, "by_dependency", "libc6") == Keys{"bash:amd64", "libc6-dev:amd64"});
-    CHECK(values(txn, "by_dependency", "libc-x") == Keys{"libc6-dev:amd64"});
-    CHECK(values(txn, "by_dependency", "nothing").empty());
+    CHECK(packages(txn).size() == 4);
+    CHECK(packages(txn).at("libc6:i386").record.contains("i386"));
+    CHECK_FALSE(packages(txn).contains("libc6"));
+    CHECK(keys_in(packages(txn).by(by_section, "libs")) == Keys{"libc6:amd64", "libc6:i386"});
+    CHECK(db.query(dependents, "libc6").value() == Keys{"bash:amd64", "libc6-dev:amd64"});
+    CHECK(db.query(dependents, "libc-x").value() == Keys{"libc6-dev:amd64"});
+    CHECK(db.query(dependents, "nothing").value().empty());
   }
 
   TEST_CASE("changing a record removes the old index entries") {
@@ -130,23 +141,23 @@ TEST_SUITE("examples.catalog") {
     db.upsert("Package: a\nSection: old\nDepends: gone, stays\n");
     db.upsert("Package: a\nSection: new\nDepends: stays, comes\n");
     const ReadTxn txn = db.read();
-    CHECK(pairs(txn, "by_section") == Pairs{{"new", "a"}});
-    CHECK(pairs(txn, "by_dependency") == Pairs{{"comes", "a"}, {"stays", "a"}});
-    CHECK(pairs(txn, "revisions") == Pairs{{"a", "2"}});
-    CHECK(txn.table("packages").size() == 1);
+    CHECK(packages(txn).by(by_section, "old").empty());
+    CHECK(keys_in(packages(txn).by(by_section, "new")) == Keys{"a"});
+    CHECK(db.query(dependents, "gone").value().empty());
+    for (const char* name : {"stays", "comes"}) CHECK(db.query(dependents, name).value() == Keys{"a"});
+    CHECK(packages(txn).at("a").revision == 2);
+    CHECK(packages(txn).size() == 1);
   }
 
   TEST_CASE("a refused upsert changes nothing") {
     CatalogTables db;
     db.upsert("Package: a\nSection: s\n");
     const auto before = contents(db.read());
-    CHECK(db.command("upsert_package", {"installed", "Package: b\nDepends: (\n"}).error() == Errc::invalid_argument);
-    CHECK(db.command("upsert_package", {"unheard-of", "Package: b\n"}).error() == Errc::invalid_argument);
-    CHECK(db.command("upsert_package", {"installed"}).error() == Errc::invalid_argument);
-    CHECK(db.command("remove_package", {}).error() == Errc::invalid_argument);
-    // The section is a key of the index. One that is too long fails after the record itself was written.
+    const auto malformed = db.call(upsert_package, Identity::installed, "Package: b\nDepends: (\n");
+    CHECK(model::error_as<Malformed>(malformed.error()));
+    // The section is a key of the index, and this one is too long for that.
     const std::string far = "Package: a\nSection: " + std::string(600, 's') + "\nDepends: b\n";
-    CHECK(db.command("upsert_package", {"installed", far}).error() == Errc::invalid_argument);
+    CHECK(db.call(upsert_package, Identity::installed, far).error() == Errc::invalid_argument);
     CHECK(contents(db.read()) == before);
   }
 
@@ -159,7 +170,7 @@ TEST_SUITE("examples.catalog") {
       for (int step = 0; step < 300; ++step) {
         if (make.below(4) == 0) {
           const std::string key = make.name() + (make.below(2) == 0 ? ":amd64" : "");
-          CHECK(db.command("remove_package", {key}).value() == (model.records.erase(key) == 1 ? "removed" : "absent"));
+          CHECK(db.call(remove_package, key).value() == (model.records.erase(key) == 1));
         } else {
           const std::string record = make.record();
           auto& entry = model.records[db.upsert(record)];
