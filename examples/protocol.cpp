@@ -54,7 +54,7 @@ int main(int argc, char** argv) {
   if (argc != 2) return std::cerr << "usage: protocol ADDRESS\n", 64;
   const Options options{.data_dir = "protocol.data", .listen = argv[1], .cluster = {argv[1]}};
   DB db = DB::open(options, Commands().add(capitals).add(set_capital, run_set_capital)).value();
-  db.call(set_capital, "Peru", "Lima").value();
+  if (auto set = db.call(set_capital, "Peru", "Lima"); !set) return std::cerr << set.error() << "\n", 1;
 
   StreamListener listener = db.streams().listen(lookup_tag).value();
   const std::jthread server([&] {
