@@ -149,8 +149,10 @@ bool follow_advice(World& world, const Error& error) {
       upgrade_offline(world, *part);
       return true;
     }
-    if (edit.verdict != Verdict::wrong || !says(error.message(), edit.words) || !says(error.message(), {part->name}))
-      continue;
+    // An empty table accepts a wrong edit only at the start, and not in a snapshot.
+    const bool names_edit = says(error.message(), edit.words) ||
+                            (part->is_empty_table() && says(error.message(), {"other types for the empty table"}));
+    if (edit.verdict != Verdict::wrong || !names_edit || !says(error.message(), {part->name})) continue;
     world.count("wrong edits refused");
     world.count(fmt::format("{}: {}: refused", part->name, edit.name));
     if (edit.remedies.empty()) {
