@@ -92,10 +92,11 @@ class Program {
  private:
   Result<void> check_on(const Store& store, Result<void> (Program::*check)(const Data&));
   Result<void> check_own_semantics(const Data& data) { return check_semantics(data, true); }
-  Result<void> check_missed_semantics(const Data& data) { return check_semantics(data, false); }
+  /// Missed timers need no check, because the voters compare what those do.
+  Result<void> check_missed_semantics(const Data& data) { return check_semantics(data, false, false); }
   Result<void> check_received(const Data& data);
   Result<Tolerated> check_rows(const Data& data, bool is_own_data);
-  Result<void> check_semantics(const Data& data, bool is_own_data);
+  Result<void> check_semantics(const Data& data, bool is_own_data, bool with_timers = true);
   /// Returns how many rows check_checkpoint() must read because this build is new.
   std::uint64_t unverified_rows(const ReadTxn& txn, const Nodes& nodes) const;
   Provenance provenance_in(const Nodes& nodes, bool is_own_data) const;

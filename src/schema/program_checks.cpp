@@ -207,7 +207,7 @@ Result<void> Program::check_received(const Data& data) {
 /// The program must agree with the one that ran on this member before, or else with those of all other voters. One
 /// record alone is not decisive, because a program may have recorded its notes and then have been refused.
 /// `is_own_data` is false for a snapshot of another member.
-Result<void> Program::check_semantics(const Data& data, bool is_own_data) {
+Result<void> Program::check_semantics(const Data& data, bool is_own_data, bool with_timers) {
   const detail::Declarations& program = declarations();
   if (auto compatible = check_compatible(program, stored_schema_of(data.txn), retyped_tables(data.txn, program));
       !compatible)
@@ -215,7 +215,7 @@ Result<void> Program::check_semantics(const Data& data, bool is_own_data) {
   std::vector<std::string> warnings;
   const auto misreading = [&](const ProgramNotes& writer) {
     const auto problem = misread_rows(data.txn, program, writer, warnings);
-    return problem ? problem : misread_timers(data.txn, commands_, writer, notes_);
+    return problem || !with_timers ? problem : misread_timers(data.txn, commands_, writer, notes_);
   };
   std::optional<ProgramNotes> previous;
   std::vector<const Shapes*> rows;

@@ -245,7 +245,7 @@ Result<void> Applier::carry_out(const Rewind& rewind) {
   if (const auto records = rewind.records.from(first); !records.empty()) {
     answers_.forget_from(first);
     if (auto taken = machine.take_records(first, records); !taken) return taken;
-    if (!foreign_through_ && !is_catching_up_) checked_revision_ = schema_revision();
+    if (!foreign_through_) checked_revision_ = schema_revision();
     foreign_through_ = std::max(foreign_through_, first + (records.size() - 1));
   }
   foreign_through_ = std::min(foreign_through_, machine.recorded_through());
@@ -392,15 +392,15 @@ Result<void> Applier::published() {
 
 /// The schema may pass through states that this program no longer knows, so only the last one counts.
 Result<void> Applier::check_program() {
-  const bool has_caught_up = is_catching_up_ && answers_.has_session();
-  const bool ends_records = foreign_through_ && store_.applied_index() >= foreign_through_;
-  if (!has_caught_up && !ends_records) return {};
-  if (has_caught_up) is_catching_up_ = false;
-  if (ends_records) foreign_through_ = {};
-  const bool has_new_schema = std::exchange(checked_revision_, schema_revision()) != schema_revision();
   Result<void> fits;
-  if (has_new_schema && events_.check_program) fits = events_.check_program(store_);
-  if (!has_new_schema && has_caught_up && events_.check_caught_up) fits = events_.check_caught_up();
+  if (foreign_through_ && store_.applied_index() >= foreign_through_) {
+    foreign_through_ = {};
+    if (schema_revision() != checked_revision_ && events_.check_program) fits = events_.check_program(store_);
+  }
+  if (fits && is_catching_up_ && answers_.has_session()) {
+    is_catching_up_ = false;
+    if (events_.check_caught_up) fits = events_.check_caught_up();
+  }
   if (!fits) store_.fence(Errc::unknown_command);  // a member that has stopped still serves reads
   return fits;
 }
@@ -511,7 +511,6 @@ Result<Applier::Report> Applier::install_now(state::Directory& directory, const 
   if (fenced || paused_) go_on();
   voted_ = received.index;
   foreign_through_ = {};
-  checked_revision_ = schema_revision();
   for (Rewind& rewind : rewinds_) rewind.records = {};
   Report progress{.applied_term = received.term, .applied = {received.index, store_.applied().digest}};
   answers_.forget_from(Index{1});

@@ -59,10 +59,10 @@ class Applier {
     std::function<bool()> hold_back;
     /// Runs for what is being published, before a caller gets its result. May be empty.
     std::function<Result<void>(Term, const DigestAt&)> note;
-    /// Runs on the apply executor for a snapshot that is to replace the database, and after the schema was changed by entries that
-    /// this member has missed, or by records that another program may have made. May be empty.
+    /// Runs on the apply executor for a snapshot that is to replace the database, and after records that another program may
+    /// have made have changed the schema. May be empty.
     state::Store::Check check_program;
-    /// Runs there instead if the missed entries have left the schema as it was. May be empty.
+    /// Runs there when the member has all entries from before its start. May be empty.
     std::function<Result<void>()> check_caught_up;
   };
   Applier(Loop& loop, Executor& executor, state::Store& store, Calls& calls, const Options& options, Events events);
@@ -190,7 +190,7 @@ class Applier {
   bool is_blocked_ = false;
   std::optional<Error> lacking_;
   Index foreign_through_;              ///< the last record that this run has not made itself
-  std::uint64_t checked_revision_;     ///< of the schema before those records, or before the missed entries
+  std::uint64_t checked_revision_;     ///< of the schema before those records
   bool is_catching_up_ = true;         ///< until the session of this run
   std::multimap<Index, Seen> sights_;  ///< see read_at()
   std::error_code full_;               ///< as last reported to Events::full
