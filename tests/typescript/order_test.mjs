@@ -83,7 +83,7 @@ testAllWays('a refusal holds up no later call, and a query sees the calls before
     client.call('open_lot', { title, price: 1 }),
     ...['linearizable', 'session'].map((consistency) => client.sql('SELECT count(*) FROM lots WHERE title = ?', [title], { consistency })),
   ]);
-  assert.deepEqual(results.map(({ reason }) => reason?.status), [undefined, 400, 400, 403, 400, undefined, undefined, undefined]);
+  assert.deepEqual(results.map(({ reason }) => reason?.status), [undefined, 422, 400, 403, 422, undefined, undefined, undefined]);
   assert.deepEqual(results.slice(-2).map(({ value }) => value.rows), [[[2]], [[2]]]);
 });
 

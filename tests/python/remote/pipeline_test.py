@@ -66,7 +66,7 @@ class Pipelines(RemoteCase):
 
         results = asyncio.run(call_all())
         self.assertEqual([one.status if isinstance(one, Error) else None for one in results],
-                         [None, 400, 400, 404, None, 400, None, None])
+                         [None, 422, 400, 404, None, 422, None, None])
         self.assertEqual(self.prices(members, 'mixed'), [0, 1, 2])
 
     def test_the_id_of_an_unknown_outcome_repeats_the_call_from_another_client(self):

@@ -74,6 +74,7 @@ class Relay(socketserver.ThreadingTCPServer):
     """Stands before a member. `change(request, piece)` returns what to pass on of an answer, and whether to go on."""
 
     daemon_threads = True
+    request_queue_size = 1024  # the kernel ignores connections beyond it, and a client may open hundreds at once
 
     def __init__(self, member, change):
         super().__init__(('127.0.0.1', 0), None)
