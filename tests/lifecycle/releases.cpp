@@ -48,14 +48,6 @@ bool is_of_earlier_rollback(const World& world, std::size_t restarted, const std
   return false;
 }
 
-/// After a power loss, a member may have to run an entry again that needs an index which an earlier edit has suspended.
-bool lacks_suspended_index(const World& world, std::size_t member, const std::string& line) {
-  return std::ranges::any_of(world.features(), [&](const auto& part) {
-    return part->rollout.is_pending() && part->versions[part->rollout.installed[member]].suspends_indexes &&
-           says(line, {fmt::format("member {}:", member), "needs the index " + part->name + "."});
-  });
-}
-
 /// Whether the member gets a wrong edit of a table's writes, while its present program has yet to build an index of that table.
 /// The others may build it while the member is down. Its start then has no keys to compare, so only their votes can show that it
 /// computes other ones. Requires: the member has applied all entries, if the edit changes writes.

@@ -28,6 +28,13 @@ bool is_changed_replay(std::string_view line) {
   return says(line, {" of the log", "until it has a copy"});
 }
 
+bool lacks_suspended_index(const World& world, std::size_t member, const std::string& line) {
+  return std::ranges::any_of(world.features(), [&](const auto& part) {
+    return part->rollout.is_pending() && part->versions[part->rollout.installed[member]].suspends_indexes &&
+           says(line, {fmt::format("member {}:", member), "needs the index " + part->name + "."});
+  });
+}
+
 World::World(std::uint64_t seed, Features features, Record& record)
     : record_(record), features_(std::move(features)), random_(seed) {
   cluster_ = std::make_unique<testing::Cluster>(commands_of(program_of(0)), draw_options(seed));
@@ -110,6 +117,7 @@ void World::stop(std::size_t member, Stop how) {
   const char* const what = how == Stop::close ? "closes" : how == Stop::kill ? "is killed" : "loses power";
   say(fmt::format("member {} {}", member, what));
   count(fmt::format("a member {}", what));
+  has_lost_power_[member] = how == Stop::power_loss;
   switch (how) {
     case Stop::close: return cluster_->close(member);
     case Stop::kill: return cluster_->kill(member);
@@ -163,7 +171,11 @@ void World::revive() {
   }
   for (const std::size_t member : opened) require(await_service(member));
   for (const std::string& line : std::span(warnings_).subspan(earlier)) {
-    if (is_changed_replay(line)) throw Violation("a program replays its own entries differently", line);
+    const auto explains = [&](std::size_t member) {
+      return has_lost_power_[member] && lacks_suspended_index(*this, member, line);
+    };
+    if (is_changed_replay(line) && std::ranges::none_of(opened, explains))
+      throw Violation("a program replays its own entries differently", line);
   }
 }
 

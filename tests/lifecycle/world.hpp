@@ -109,6 +109,7 @@ class World {
   Random random_;
   std::optional<std::uint64_t> first_draw_;
   std::array<std::uint64_t, member_count> starts_ = {};
+  std::array<bool, member_count> has_lost_power_{};  ///< at its last stop
   std::vector<std::string> warnings_;
   std::string divergence_;
   bool may_be_outvoted_ = false;  ///< outvoting_in() runs
@@ -121,5 +122,8 @@ class World {
   bool is_automatic_ = true;
   std::unique_ptr<testing::Cluster> cluster_;
 };
+
+/// After a power loss, a member may have to run an entry again that needs an index which an earlier edit has suspended.
+bool lacks_suspended_index(const World& world, std::size_t member, const std::string& line);
 
 }  // namespace flotilla::lifecycle
