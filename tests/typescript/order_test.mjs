@@ -14,13 +14,13 @@ const auction = new Auction();
 const { members, tokens } = auction;
 const upTo = (count) => [...Array(count).keys()];
 
-/// A member refuses its first message, as one of release 1.2 refuses the real one.
+/// The member refuses its upgrade, as a proxy without WebSockets does.
 class RefusedSocket extends WebSocket {
-  send(text) {
-    super.send(text.replace('"protocol":2', '"protocol":99'));
+  constructor(url) {
+    super(url.replace('/live', '/elsewhere'));
   }
 }
-const ways = { socket: globalThis.WebSocket ?? WebSocket, http: undefined, refused: RefusedSocket };
+const ways = { socket: globalThis.WebSocket, http: undefined, refused: RefusedSocket };
 
 before(async () => {
   await auction.start(3);
@@ -38,7 +38,7 @@ async function linkTo(context, member, options) {
 async function pricesOf(title) {
   const client = new Client(members.map(({ address }) => address), { token: tokens.member });
   const { rows } = await client.sql('SELECT price FROM lots WHERE title = ? ORDER BY key', [title]).finally(() => client.close());
-  return rows.flat();
+  return rows.flat().map(Number);
 }
 
 /// `run` gets a title that no other test uses.
@@ -84,7 +84,7 @@ testAllWays('a refusal holds up no later call, and a query sees the calls before
     ...['linearizable', 'session'].map((consistency) => client.sql('SELECT count(*) FROM lots WHERE title = ?', [title], { consistency })),
   ]);
   assert.deepEqual(results.map(({ reason }) => reason?.status), [undefined, 422, 400, 403, 422, undefined, undefined, undefined]);
-  assert.deepEqual(results.slice(-2).map(({ value }) => value.rows), [[[2]], [[2]]]);
+  assert.deepEqual(results.slice(-2).map(({ value }) => value.rows), [[[2n]], [[2n]]]);
 });
 
 testAllWays('calls keep their order while their sign-in ends again and again', async (context, title) => {
@@ -126,8 +126,9 @@ for (const how of ['aborted', 'late']) {
 testWays(['socket', 'http'], 'a client whose clock is wrong by days still calls once and in order', async (context, title) => {
   const now = Date.now;
   let price = 0;
-  for (const days of [-3, 400]) {
-    context.mock.method(Date, 'now', () => now() + days * 86_400_000);
+  let days;
+  context.mock.method(Date, 'now', () => now() + days * 86_400_000);
+  for (days of [-3, 400]) {
     const client = connect(context, members, tokens.web);
     await Promise.all(upTo(20).map(() => client.call('open_lot', { title, price: price++ })));
   }
@@ -156,7 +157,7 @@ testAllWays('an endless query delays no call, and can be aborted', async (contex
   controller.abort();
   await aborted;
   const many = await Promise.all(upTo(300).map((number) => client.sql('SELECT ?', [number])));
-  assert.deepEqual(many.map(({ rows }) => rows[0][0]), upTo(300));
+  assert.deepEqual(many.map(({ rows }) => rows[0][0]), upTo(300).map(BigInt));
 });
 
 testWays(['http'], 'the wait for earlier calls that make progress does not use up the timeout of the client', async (context, title) => {
@@ -179,7 +180,7 @@ testWays(['socket'], 'calls outlast the loss of the majority, and only a local q
   assert.deepEqual(await pricesOf(title), upTo(5));
 });
 
-testAllWays('signOut() follows the pending calls, ends all else, and asks for no new token', async (context, title) => {
+testWays(['socket', 'http'], 'signOut() follows the pending calls, ends all else, and asks for no new token', async (context, title) => {
   const token = context.mock.fn(() => auction.signIn('web', 'ann'));
   const client = connect(context, members, token);
   const [seen, late] = [new Seen(), new Seen()];
@@ -262,7 +263,7 @@ testWays(['socket'], 'a large result on a slow network is no silence, and delays
   assert.deepEqual(seen.all.map(({ value }) => value?.rows), [[Array(8).fill(text)]]);
 });
 
-testWays(['socket', 'refused'], 'each live result equals that of a single query', async (context, title) => {
+testWays(['socket', 'http'], 'each live result equals that of a single query', async (context, title) => {
   const client = connect(context, members, tokens.web);
   const statement = 'SELECT key, title, price, winner FROM lots WHERE title LIKE ? ORDER BY price, key';
   const lots = await Promise.all(upTo(300).map((price) => client.call('open_lot', { title: `${title} \ufeff"€😀\\${price}`, price })));
@@ -293,9 +294,7 @@ testWays(['socket'], 'compressed messages of all sizes arrive in both directions
 });
 
 test('a program that never closes its client ends', async () => {
-  const program = `import { WebSocket } from 'ws';
-    import { Client } from '../../lib/typescript/src/index.js';
-    globalThis.WebSocket ??= WebSocket;
+  const program = `import { Client } from '../../lib/typescript/src/index.js';
     const client = new Client('${members[0].address}', { token: '${tokens.web}', timeoutMs: 600_000 });
     await Promise.all([client.call('open_lot', { title: 'last', price: 7 }), client.query('board')]);`;
   await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program], { cwd: new URL('.', import.meta.url), timeout: 50_000 });

@@ -53,13 +53,14 @@ const signIn = (seconds) => auction.signIn('web', 'ann', seconds);
 
 testBothWays('values arrive exactly, and errors have their types', async (context) => {
   const client = connect(context, members, `${tokens.member}\n`);
-  const values = [large, -large, 2 ** 53 - 1, 0.1234567890123456, 1e300, `\\"${large}\\`, '💩', Uint8Array.of(0xff, 0), null];
+  const values = [large, -large, 2n ** 53n - 1n, 0.1234567890123456, 1e300, `\\"${large}\\`, '💩', Uint8Array.of(0xff, 0), null];
   assert.deepEqual((await client.sql(`SELECT ${values.map(() => '?')}`, values)).rows, [values]);
   const lot = await client.call('open_lot', { title: 'large', price: large });
   const tooLow = await client.call('bid', { lot, amount: large }).catch((error) => error);
   assert.ok(tooLow instanceof Rejected);
   assert.deepEqual([tooLow.name, tooLow.data, tooLow.fields], ['too_low', [large], { price: `${large}` }]);
   await assert.rejects(client.query('a/b?'), { code: 'unknown_command', message: /"a\/b\?"/ });
+  await assert.rejects(client.call('bid', { lot, amount: 2 ** 53 }), /may have been rounded/);
   await assert.rejects(connect(context, members, tokens.bob).call('close_lot', [lot]), { name: 'Denied', status: 403 });
   await assert.rejects(connect(context, members, () => 'wrong').query('board'), { name: 'Denied', status: 401 });
 });
@@ -67,7 +68,7 @@ testBothWays('values arrive exactly, and errors have their types', async (contex
 test('mistakes are refused before anything is sent', async (context) => {
   const between = await relay(context);
   const client = connect(context, [between], tokens.member);
-  await assert.rejects(client.call('bid', { lot: 1, amount: 2 ** 53 }), /as a bigint/);
+  await assert.rejects(client.sql('SELECT ?', [2 ** 53]), /as a bigint/);
   for (const wrong of [undefined, () => 1, Promise.resolve(1), '\ud83d']) await assert.rejects(client.call('bid', [wrong]), TypeError);
   for (const wrong of ['text', { requestID: 'a' }, { requestId: '' }]) await assert.rejects(client.call('bid', [], wrong), TypeError);
   await assert.rejects(client.query('history', 1, ''), /are an array/);
@@ -106,7 +107,7 @@ testBothWays('a command whose reply is lost counts once, and an error says wheth
   const unknown = await closing.call('bid', { lot, amount: 3 }).catch((error) => error);
   assert.ok(unknown instanceof OutcomeUnknown);
   await client.call('bid', { lot, amount: 3 }, { requestId: unknown.requestId });
-  assert.deepEqual((await client.query('history', [lot, ''])).bids.map(({ amount }) => amount), [3, 2, 1]);
+  assert.deepEqual((await client.query('history', [lot, ''])).bids.map(({ amount }) => amount), [3n, 2n, 1n]);
 });
 
 test('a session reads its own writes', async (context) => {
@@ -139,7 +140,7 @@ test('more queries than a socket carries get another one', async (context) => {
   const client = connect(context, members, tokens.member);
   const all = Array.from({ length: 300 }, () => new Seen());
   all.forEach((seen, number) => client.liveSql('SELECT ?', [number], seen));
-  await patiently(() => all.forEach((seen, number) => assert.deepEqual(seen.last.value.rows, [[number]])));
+  await patiently(() => all.forEach((seen, number) => assert.deepEqual(seen.last.value.rows, [[BigInt(number)]])));
 });
 
 test('a live query takes no older result from another cluster', async (context) => {
@@ -191,7 +192,7 @@ for (const [name, socket] of transports) {
     await fixed.fails({ name: 'Denied', message: /expired/ });
     await patiently(() => assert.equal(sources.length, 0));
     await auction.bid('bob', lot, 1);
-    await seen.showsBid(1);
+    await seen.showsBid(1n);
     assert.ok(seen.all.some(({ error }) => /offline/.test(error)));
   });
 
@@ -202,7 +203,7 @@ for (const [name, socket] of transports) {
     members[0].process.kill('SIGSTOP');
     context.after(() => members[0].process.kill('SIGCONT'));
     await client.call('bid', { lot, amount: 1 });
-    await seen.showsBid(1);
+    await seen.showsBid(1n);
     assert.ok(seen.all.some(({ error }) => error?.name === 'Unavailable'));
   });
 

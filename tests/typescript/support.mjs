@@ -2,13 +2,22 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { WebSocket } from 'ws';
+import { Cluster } from '../../lib/typescript/src/cluster.js';
 import { Client } from '../../lib/typescript/src/index.js';
 import { eventually } from '../page/cluster.mjs';
 
 export const patiently = (check) => eventually(check, 120);
 
+// Only a client without a token takes no sockets, but these tests need tokens on both ways. They unset the global WebSocket for HTTP.
+const hasSockets = Object.getOwnPropertyDescriptor(Cluster.prototype, 'hasSockets').get;
+Object.defineProperty(Cluster.prototype, 'hasSockets', {
+  get() {
+    return globalThis.WebSocket !== undefined && hasSockets.call(this);
+  },
+});
+
 /// The values of the global WebSocket with which the client takes each way.
-export const transports = Object.entries({ socket: globalThis.WebSocket ?? WebSocket, events: undefined });
+export const transports = Object.entries({ socket: globalThis.WebSocket, events: undefined });
 
 /// A relay can read what a member sends to this one.
 export class UncompressedSocket extends WebSocket {

@@ -94,7 +94,7 @@ export async function readAnswer(response) {
   const text = await response.text();
   const message = messageIn(text);
   const hasChanged = status === 204 && headers.has('Flotilla-Index');
-  if (hasChanged || (ok && message?.result !== undefined)) return { result: message?.result, index: Number(headers.get('Flotilla-Index')) };
+  if (hasChanged || (ok && message?.result !== undefined)) return { ...message, index: Number(headers.get('Flotilla-Index')) };
   if (ok) throw new Error(`its answer is not that of a member: ${gistOf(text)}`);
   // An error without a code may come from a proxy, which may have passed the request on before it failed.
   const code = headers.get('Flotilla-Error') ?? (status >= 500 ? 'outcome_unknown' : 'invalid_argument');

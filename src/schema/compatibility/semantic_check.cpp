@@ -14,6 +14,7 @@
 #include "schema/compatibility/retyping.hpp"
 #include "schema/compatibility/type_check.hpp"
 #include "schema/declared/declared.hpp"
+#include "state/txn/database.hpp"
 #include "state/txn/table_access.hpp"
 #include "state/txn/txn_state.hpp"
 #include "state/values/readers_program.hpp"
