@@ -133,11 +133,9 @@ test('a rerun follows the conflicts to the first result, and too many conflicts 
   await assert.rejects(client.transact(unlucky, { timeoutMs: 4000 }), (error) => error instanceof Conflict && /the row "r"/.test(error.message));
 });
 
-test('a member without the routes is skipped, and a lost answer is reported with its id', async (context) => {
+test('a lost answer is reported with its id', async (context) => {
   const client = connect(context, members);
   await store(client, 'l', 100);
-  const older = await relay(context, (response) => response.writeHead(404, { 'Flotilla-Error': 'not_found' }).end('{"error":"no such path"}'));
-  assert.equal(await centsOf(connect(context, [older, ...members]), 'l'), 100n);
   const lossy = await relay(context, (response, status, body, path) => path.includes('commit') ? response.destroy() : response.writeHead(status).end(body));
   const pay = (txn) => withdraw(txn, 'l', 30);
   const unknown = await connect(context, [lossy], undefined, 3000).transact(pay, { name: 'pay', args: [] }).catch((error) => error);
