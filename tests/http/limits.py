@@ -178,7 +178,7 @@ class Watchers(WithMember):
         answer.begin()
         self.assertEqual(answer.status, 200)
         self.assertRegex(answer.read(), rb'^: [^\n]*\n\n$')
-        self.assertEqual(self.status_of(request('GET /tables/t?watch&consistency=local')), 200)
+        self.assertEqual(self.status_of(request('GET /tables/t?watch&consistency=local')), 503)
 
     def test_a_watch_names_its_character_set(self):
         self.start()
@@ -331,7 +331,11 @@ class Input(WithMember):
         self.assertEqual(self.status_of(request('POST /commands/put', b'["t","k","v"]\0]')), 400)
 
     def test_a_new_member_needs_an_address(self):
-        self.assertEqual(self.status_of(request('PUT /members', b'[{"id":"1","address":""}]')), 400)
+        members = http.client.HTTPResponse(self.send(request('GET /members')))
+        members.begin()
+        condition = f'If-Match: {members.headers["ETag"]}\r\nHost:'.encode()
+        change = request('PUT /members', b'[{"id":"1","address":""}]').replace(b'Host:', condition)
+        self.assertEqual(self.status_of(change), 400)
 
 
 class Credentials(WithMember):

@@ -13,10 +13,10 @@ export async function run(baseUrl: string, token: string) {
   const api = createClient<paths>({ baseUrl, headers: { Authorization: `Bearer ${token}` } });
   const params = { query: { typed: true } } as const;
 
-  const saved = await api.POST("/commands/save", { params, body: [7, { email: "007", city: "Oslo", tags: ["new"] }] });
-  const moved = await api.POST("/commands/relocate", { params, body: { user: 7, city: "Rome" } });
+  const saved = await api.POST("/commands/save", { body: [7, { email: "007", city: "Oslo", tags: ["new"] }] });
+  const moved = await api.POST("/commands/relocate", { body: { user: 7, city: "Rome" } });
   const city: Text | undefined = moved.data?.result.city;
-  const refused = await api.POST("/commands/buy", { params, body: [3] });
+  const refused = await api.POST("/commands/buy", { body: [3] });
 
   const asked = await api.POST("/queries/users_in", { body: ["Rome"] });
   const index: number | undefined = asked.data?.index;
