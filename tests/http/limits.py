@@ -217,6 +217,7 @@ class Memory(WithMember):
         self.assertEqual(self.status_of(request('PUT /tables/t/k', self.VALUE)), 204)
         self.redis.ask('CONFIG', 'SET', 'client-memory-max-bytes', 32 * MIB)
         self.before = self.peak_bytes()
+        self.sockets_before = self.sockets()
 
     def check_crowd(self, data):
         """Forty such clients would hold 280 MiB."""
@@ -226,7 +227,7 @@ class Memory(WithMember):
         self.check_most_are_expelled()
 
     def check_most_are_expelled(self):
-        self.wait_until(lambda: self.sockets() < 10)
+        self.wait_until(lambda: self.sockets() - self.sockets_before < 8)
         self.assertLess(self.peak_bytes() - self.before, 150 * MIB)
         self.assertEqual(self.redis.ask('SET', 'k', 'v'), b'+OK')
 

@@ -81,7 +81,7 @@ for (const [name, socket] of transports) {
     for (const [position, member] of auction.members.entries()) {
       await member.end();
       await client.call('bid', { lot, amount: position + 1 });
-      await seen.showsBid(position + 1);
+      await seen.showsBid(BigInt(position + 1));
       member.start();
       await auction.run('status', '--wait');
     }
@@ -107,6 +107,6 @@ for (const [name, socket] of transports) {
     context.after(() => leader.process.kill('SIGCONT'));
     all.push(...follow(connect(context, [fresh], auction.tokens.bob)));
     await clients[0].call('bid', { lot, amount: 1 });
-    await Promise.all(all.map((seen) => seen.showsBid(1)));
+    await Promise.all(all.map((seen) => seen.showsBid(1n)));
   });
 }
