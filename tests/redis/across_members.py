@@ -291,6 +291,17 @@ class AcrossMembers(unittest.TestCase):
                 member.process.send_signal(signal.SIGCONT)
         self.assertEqual(late.read()[1], b'7')
 
+    def test_a_client_that_connects_while_the_member_starts_gets_its_answer(self):
+        member = self.cluster.members[2]
+        for _ in range(3):
+            self.here.ask('EVAL', 'for i = 1, 5e6 do end', 0)  # the start runs this again, while the port is open
+            self.cluster.wait_for(member)
+            member.kill()
+            member.start()
+            with contextlib.closing(Client(member.port, pause=0.001)) as early:
+                self.assertEqual(early.ask('PING'), b'+PONG')
+        self.cluster.wait_for(member)
+
     def test_raftremovepeer_answers_when_the_member_is_removed(self):
         with Cluster(program, self.directory, 3) as cluster:
             leader = cluster.leader()

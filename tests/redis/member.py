@@ -9,13 +9,13 @@ import time
 
 
 class Client:
-    def __init__(self, port, host='127.0.0.1', source=None, timeout=30):
-        for _ in range(200):
+    def __init__(self, port, host='127.0.0.1', source=None, timeout=30, pause=0.05):
+        for _ in range(round(10 / pause)):
             try:
                 self.socket = socket.create_connection((host, port), timeout=timeout, source_address=source)
                 break
             except OSError:
-                time.sleep(0.05)
+                time.sleep(pause)
         else:
             raise OSError(f'nothing listens on port {port}')
         self.file = self.socket.makefile('rb')

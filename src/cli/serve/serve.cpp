@@ -329,7 +329,7 @@ int run_serve(const ServeWords& words, const Commands& commands) {
     sigaddset(&end, SIGHUP);  // a blocked signal arrives even if it is ignored
   ::pthread_sigmask(SIG_BLOCK, &end, nullptr);
   options.answer_probes_while_opening = options.answer_probes_while_opening || words.serves_http();
-  options.hold_early_connections = options.hold_early_connections || words.services;
+  options.hold_early_connections = true;  // the port opens before the servers below are added
   options.cancel_open = [&end] { return is_pending(end); };
   const auto is_opening = std::make_shared<std::atomic<bool>>(true);
   options.log_sink = [is_opening](LogLevel level, std::string_view line) {
@@ -367,6 +367,7 @@ int run_serve(const ServeWords& words, const Commands& commands) {
                     "built-in ones. Call redis::serve() instead, as docs/redis.md describes");
     }
   }
+  if (!words.services) db->streams().release_early_connections();
   Result<std::shared_ptr<void>> services;  // ends after close(), because their handlers may run until then
   if (options.cluster.size() != 1 || wait_for_own_cluster(*db, end)) {
     print_welcome(words, db->status(), commands);
