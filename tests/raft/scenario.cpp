@@ -347,41 +347,53 @@ void Scenario::inject(const Words& words) {
   const std::string& kind = words.at(4);
   const auto has = [&](const char* word) { return std::find(words.begin(), words.end(), word) != words.end(); };
   const auto value = [&](std::size_t at) { return words.size() > at ? number(words[at]) : 0; };
-  Body body;
-  if (kind == "vote?" || kind == "prevote?") {
-    const auto [index, last_term] = position(words.at(5));
-    body = VoteRequest{kind == "prevote?", has("ordered"), index, last_term};
-  } else if (kind == "vote" || kind == "prevote") {
-    body = VoteReply{kind == "prevote", words.at(5) == "yes"};
-  } else if (kind == "append") {
-    const auto [prev, prev_term] = position(words.at(5));
-    AppendRequest request{prev, prev_term, Index{value(6)}, {}};
-    for (std::size_t i = 7; i < words.size(); ++i) request.entries.push_back(entry_of(words[i]));
-    body = std::move(request);
-  } else if (kind == "appended") {
-    body = AppendReply{.accepted = true, .match_index = Index{value(5)}};
-  } else if (kind == "rejected") {
-    AppendReply reply{.accepted = false, .rejected_index = Index{value(5)}, .last_index = Index{value(6)}};
-    if (words.size() > 7) std::tie(reply.conflict_index, reply.conflict_term) = position(words[7]);
-    body = reply;
-  } else if (kind == "heartbeat") {
-    body = Heartbeat{Index{value(5)}, value(6)};
-  } else if (kind == "alive") {
-    body = HeartbeatReply{value(5)};
-  } else if (kind == "read?") {
-    body = ReadIndexRequest{value(5)};
-  } else if (kind == "read") {
-    body = ReadIndexReply{value(5), words.size() > 6, Index{value(6)}};
-  } else if (kind == "timeout") {
-    body = TimeoutNow{};
-  } else if (kind == "snapshot") {
-    const auto [index, index_term] = position(words.at(5));
-    body = SnapshotRequest{index, index_term, members_of(words, 6)};
-  } else if (kind == "installed") {
-    body = SnapshotReply{words.size() > 5, Index{value(5)}};
-  } else {
+  Body body = [&]() -> Body {
+    if (kind == "vote?" || kind == "prevote?") {
+      const auto [index, last_term] = position(words.at(5));
+      return VoteRequest{kind == "prevote?", has("ordered"), index, last_term};
+    }
+    if (kind == "vote" || kind == "prevote") {
+      return VoteReply{kind == "prevote", words.at(5) == "yes"};
+    }
+    if (kind == "append") {
+      const auto [prev, prev_term] = position(words.at(5));
+      AppendRequest request{prev, prev_term, Index{value(6)}, {}};
+      for (std::size_t i = 7; i < words.size(); ++i) request.entries.push_back(entry_of(words[i]));
+      return request;
+    }
+    if (kind == "appended") {
+      return AppendReply{.accepted = true, .match_index = Index{value(5)}};
+    }
+    if (kind == "rejected") {
+      AppendReply reply{.accepted = false, .rejected_index = Index{value(5)}, .last_index = Index{value(6)}};
+      if (words.size() > 7) std::tie(reply.conflict_index, reply.conflict_term) = position(words[7]);
+      return reply;
+    }
+    if (kind == "heartbeat") {
+      return Heartbeat{Index{value(5)}, value(6)};
+    }
+    if (kind == "alive") {
+      return HeartbeatReply{value(5)};
+    }
+    if (kind == "read?") {
+      return ReadIndexRequest{value(5)};
+    }
+    if (kind == "read") {
+      return ReadIndexReply{value(5), words.size() > 6, Index{value(6)}};
+    }
+    if (kind == "timeout") {
+      return TimeoutNow{};
+    }
+    if (kind == "snapshot") {
+      const auto [index, index_term] = position(words.at(5));
+      return SnapshotRequest{index, index_term, members_of(words, 6)};
+    }
+    if (kind == "installed") {
+      return SnapshotReply{words.size() > 5, Index{value(5)}};
+    }
     FAIL("unknown message: ", kind);
-  }
+    return {};
+  }();
   const std::uint64_t before = cluster_->core(to).ignored_messages();
   cluster_->send(from, to, term, std::move(body));
   if (cluster_->core(to).ignored_messages() > before) say(fmt::format("{} ignores it", to));
