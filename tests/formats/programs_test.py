@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""Compiles the unchanged examples of the previous release against this build, and runs them. README.md says more.
+"""Compiles the examples and the tutorial of the previous release against this build, and runs them. README.md says more.
 
 usage: programs_test.py BUILD_DIRECTORY COMPILER... [-k PART_OF_A_NAME]
 """
 import concurrent.futures
 import os
 import pathlib
+import re
 import shlex
 import subprocess
 import sys
@@ -60,7 +61,22 @@ class Programs(unittest.TestCase):
             list(pool.map(compile_source, sorted({source for sources in programs.values() for source in sources})))
             list(pool.map(link, programs))
 
+    def upgrade(self):
+        """Makes the edits that the changelog asks for. The patch begins with the rows of its table that apply."""
+        patch = HERE / f'examples/{RELEASE}.patch'
+        if not patch.exists():
+            return
+        changelog = (ROOT / 'CHANGELOG.md').read_text()
+        for row in re.findall(r'^- (.*)', patch.read_text().split('\n--- ')[0], re.M):
+            self.assertIn(f'\n| {row} |', changelog)
+        self.run_program('patch', '-p0', '-i', patch)
+
+    def test_tutorial(self):
+        self.upgrade()
+        self.run_program(sys.executable, ROOT / 'tests/docs/sessions.py', build, 'docs/tutorial.md')
+
     def test_all_examples(self):
+        self.upgrade()
         catalog = [f'catalog/{name}' for name in 'package catalog loader member_process'.split()]
         self.build({**{name: [name] for name in 'hello indexes job_queue locks scores chat protocol web'.split()},
                     'catalogd': ['catalog/catalogd', *catalog], 'demo': ['catalog/demo', *catalog],
@@ -81,7 +97,7 @@ class Programs(unittest.TestCase):
                              '--items', '100', '--customers', '30')
 
     def test_one_example(self):
-        """CI runs only this case."""
+        """This one needs no edit. CI runs only this case."""
         self.build({'program': ['ledger/main']})
         self.assertIn('balance: 3500', self.run_program('examples/program').splitlines())
 

@@ -174,8 +174,8 @@ Result<void> RowLoader::send_batches(bool is_last) {
   return {};
 }
 
-/// Raises one sequence to its imported value with the standard command `batch`. This is the fallback if a voter lacks
-/// the command for sequences, or the token lacks the permission for it.
+/// Raises one sequence to its imported value with the standard command `batch`. That serves a program without
+/// importable tables, which lacks the command for sequences, and a token that may not use that command.
 Result<void> RowLoader::raise_sequence_with_batch() {
   const Pending& row = rows_.front();
   const std::string& table = row.target->table;

@@ -45,9 +45,7 @@ Result<ImportTarget> ImportTarget::of(Client& client, const TableKinds& kinds, c
                             in_quotes(table), name, provider));
   };
   // Members never list this command, so RowLoader::find_target() tests whether it may be used.
-  const bool is_old_member = !functions || functions->entry_bytes_max == 0;
-  if (table == state::sequences_table && !is_old_member)
-    return ImportTarget{table, std::string(detail::sequences_import)};
+  if (table == state::sequences_table) return ImportTarget{table, std::string(detail::sequences_import)};
   if (table.size() > table_name_bytes_max)
     return fail(Errc::invalid_argument, fmt::format("the name of the table has {} bytes, and the limit is {}",
                                                     table.size(), table_name_bytes_max));
