@@ -9,7 +9,6 @@ import json
 import logging
 import os
 import re
-import struct
 import sys
 import time
 import urllib.error
@@ -24,6 +23,7 @@ KEY_TYPES = {'bool': 'boolean', 'i8': 'smallint', 'u8': 'smallint', 'i16': 'smal
              'i32': 'integer', 'u32': 'bigint', 'i64': 'bigint', 'u64': 'numeric(20)', 'text': 'text', 'bytes': 'text',
              'decimal': 'numeric', 'uuid': 'uuid'}
 ROW_TYPES = {**KEY_TYPES, 'f32': 'real', 'f64': 'double precision'}
+TIME = r'(?:date|time|duration)[\d/]*\((\w+)\)'
 SYSTEM_COLUMNS = {'tableoid', 'xmin', 'cmin', 'xmax', 'cmax', 'ctid'}
 NAME_BYTES = 63
 ADVICE = {400: 'To replace the consumer, run once with --anew.',
@@ -70,12 +70,20 @@ class Cluster:
         return {name: types_of(tables[name]) for name in names}
 
 
+def digest(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()[:12]
+
+
 def types_of(table: Any) -> dict[str, Any]:
-    """Decimals and UUIDs arrive as strings, so they get types of their own. Other notes do not affect a value."""
+    """Names the types by what arrives in JSON. If the result changes, the table is copied again."""
     types = {part: table[part] for part in ('layout', 'previous_row')}
     for part in 'key', 'row':
         kind = table.get('meanings', table)[part].replace('array16{uuid}(u8)', 'uuid')
-        types[part] = re.sub(r'\{[^}]*\}', '', re.sub(r'i64\{scale=\d+\}', 'decimal', kind))
+        kind = re.sub(r'i64\{scale=\d+\}', 'decimal', kind)
+        kind = re.sub(TIME, 'text', kind)
+        # The copy has the names of enumerators, so it must notice when one is renamed.
+        kind = re.sub(r'[iu]\d+\{(-?\d+=[^}]*)\}', lambda names: 'enum' + digest(names[1]), kind)
+        types[part] = re.sub(r'\{[^}]*\}', '', kind)
     return types
 
 
@@ -90,7 +98,7 @@ def cut(name: str, size: int = NAME_BYTES) -> str:
 
 
 def hashed(name: str) -> str:
-    suffix = '_' + hashlib.sha256(name.encode()).hexdigest()[:12]
+    suffix = '_' + digest(name)
     return cut(name, NAME_BYTES - len(suffix)) + suffix
 
 
@@ -121,15 +129,14 @@ class Column(NamedTuple):
         # PostgreSQL takes no NUL in a text. Texts that look encoded are encoded too, so that no two become equal.
         if isinstance(value, str) and ('\0' in value or value.startswith('{"base64":')):
             value = {'base64': base64.b64encode(value.encode()).decode()}
-        if not isinstance(value, dict):
-            return value
-        return json.dumps(value) if self.type == 'text' else struct.unpack('>d', base64.b64decode(value['base64']))[0]
+        return json.dumps(value) if isinstance(value, dict) else value
 
 
 def columns_of(kind: str, is_key: bool, taken: set[str], fit: Callable[[str], str]) -> list[Column]:
     columns = []
     for field, inner in fields_of(kind):
-        inner = re.sub(r'(?:date|time|duration)[\d/]*\((\w+)\)', r'\1', inner)
+        inner = re.sub(TIME, r'\1', inner)  # a copy that release 1.x has made has numbers for these
+        inner = re.sub(r'\benum\w{12}\b', 'text', inner)
         if is_key:  # A primary key can be neither NULL nor json.
             name, plain, other = f'key_{field}' if field else 'key', KEY_TYPES.get(inner), 'text'
         else:  # Unlike jsonb, json keeps NUL.

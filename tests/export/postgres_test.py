@@ -170,7 +170,7 @@ class Postgres(ExportCase):
                 self.command('store', [floor, text], {**thing, 'note': text})
                 self.command('define', text, text)
                 expected.append({'key_floor': floor, 'key_room': cell, **thing, 'note': cell})
-            for room, price, cell in ('inf', encoded(b'\xff\xf0' + bytes(6)), -math.inf), ('max', 1.7e308, 1.7e308):
+            for room, price, cell in ('inf', '-Infinity', -math.inf), ('max', 1.7e308, 1.7e308):
                 self.command('store', [floor, room], {**thing, 'price': price})
                 expected.append({'key_floor': floor, 'key_room': room, **thing, 'price': cell})
             if floor == 0:
@@ -181,19 +181,20 @@ class Postgres(ExportCase):
                                   [{'key': cell, 'value': cell} for _, cell in texts])
         self.assertEqual(self.types('things'),
                          ['smallint', 'text', 'real', 'double precision', 'numeric', *['json'] * 4, 'text'])
-        self.assertEqual(self.types('payments')[4:], ['boolean', 'integer', 'bigint', 'bigint', 'text'])
+        self.assertEqual(self.types('payments')[4:], ['boolean', 'text', 'text', 'text', 'text'])
 
-    def test_decimals_and_uuids_get_columns_of_their_types(self):
+    def test_values_that_arrive_as_strings_get_fitting_columns(self):
         self.form(1, 'values')
         expected = []
         for totals in ('12.50', '-9999999999999999.99'), ('0.01', None):  # first as existing rows, and then as events
             for total in totals:
-                self.command('bill', {'total': total, 'state': 'paid'})
-                expected.append({'total': total and decimal.Decimal(total), 'state': 1})
+                same = {'state': 'paid', 'due': '2026-12-31', 'at': '2026-12-31T17:30:00Z', 'delay': 'PT1M30S'}
+                self.command('bill', {'total': total, 'count': str(-2**63), **same})
+                expected.append({'total': total and decimal.Decimal(total), 'count': -2**63, **same})
             if len(expected) == 2:
                 self.start_exporter('bills', 'samples', 'rates')
             self.catch_up()
-            self.assertEqual(self.select('SELECT total, state FROM bills ORDER BY key'), expected)
+            self.assertEqual(self.select('SELECT total, count, state, due, at, delay FROM bills ORDER BY key'), expected)
         self.assertEqual((self.types('samples')[0], self.types('rates')), ('uuid', ['text', 'numeric']))
 
     def test_a_uuid_and_a_decimal_can_be_a_key(self):
@@ -205,6 +206,19 @@ class Postgres(ExportCase):
         for operation, price in ('put', '1.00'), ('put', '2.00'), ('remove', '1.00'):
             table.apply(operation, {'key': {'a': str(ref), 'b': price}, 'value': str(ref)})
         self.assertEqual(self.select('SELECT * FROM boxes'), [{'key_a': ref, 'key_b': 2, 'value': ref}])
+
+    def test_stored_numbers_and_old_names_of_enumerators_are_replaced(self):
+        program = runpy.run_path(sys.argv[3])
+
+        def types(row):
+            return program['types_of']({'layout': None, 'previous_row': None, 'meanings': {'key': 'i32', 'row': row}})
+        old = program['Table'](self.db, 'boxes', {'key': 'i32', 'row': 'struct(state:u8,due:date(i32))'})
+        old.make_empty(None)
+        new = program['Table'](self.db, 'boxes', types('struct(state:u8{0=open},due:date(i32))'))
+        new.make_empty(old)
+        new.apply('put', {'key': 1, 'value': {'state': 'open', 'due': '2026-12-31'}})
+        self.assertEqual(self.select('SELECT * FROM boxes'), [{'key': 1, 'state': 'open', 'due': '2026-12-31'}])
+        self.assertNotEqual(types('u8{0=open}'), types('u8{0=due}'))
 
     def test_a_wrong_name_and_a_dropped_table_leave_nothing_in_the_way(self):
         self.form(1)
