@@ -134,8 +134,8 @@ bool CellReader::is_nothing(const Field& field, const Cell& cell) const {
   if (may_be_postgres) {
     throw InputError(
         "an empty cell in the column {} may be an empty text or no value. If PostgreSQL has written it, add --format "
-        "postgres, and otherwise --escapes no",
-        field.column);
+        "postgres, and otherwise {}",
+        field.column, how_.has_escapes ? "--format plain-csv" : "--escapes no");
   }
   return true;
 }

@@ -69,7 +69,8 @@ class DataTools(RowsCase):
         self.start(version='values')
         draw = random.Random(os.environ.get('SEED', '1'))
         self.made = dict(sorted(sample(draw) for _ in range(COUNT)))
-        self.load('samples', '\n'.join(json.dumps({'key': key, 'value': row}) for key, row in self.made.items()))
+        lines = '\n'.join(json.dumps({'key': key, 'value': row}) for key, row in self.made.items())
+        self.load('samples', lines, '--stored-numbers')
         self.stored = self.rows('samples')
 
     def export(self, *options):
@@ -164,7 +165,9 @@ class DataTools(RowsCase):
         self.comes_back(run('jq', '.', given=lines))
         cells = '[.key, (.value[] | (iterables | tojson), scalars)] | '
         self.needs(run('jq', '-r', cells + '@csv', given=lines), '--format plain-csv', '--columns', COLUMNS)
-        self.needs(run('jq', '-r', cells + '@tsv', given=lines), '--escapes yes', '--columns', COLUMNS,
+        tabs, columns = run('jq', '-r', cells + '@tsv', given=lines), ('--columns', COLUMNS)
+        self.assertIn('--escapes', self.refused('samples', tabs, '--dry-run', *columns))
+        self.needs(tabs, '--format plain-csv', *columns, '--escapes', 'yes',
                    change=lambda row: {**row, 'note': row['note'] or None})  # @tsv writes null as an empty text
 
 
