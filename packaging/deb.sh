@@ -46,6 +46,12 @@ mapfile -t binaries < <(find $tree/usr/bin/flotilla $tree/usr/lib -type f \( -na
 echo 'liblmdb 0 liblmdb0 (>= 0.9.22), liblmdb0 (<< 0.9.70)' >debian/shlibs.local
 # SQL needs a newer SQLite than the symbols that it uses would suggest.
 echo 'libsqlite3 0 libsqlite3-0 (>= 3.40)' >>debian/shlibs.local
+# A compiler that is newer than the system brings its own runtime libraries, about which dpkg knows nothing.
+runtime=$(ldd $tree/usr/bin/flotilla | awk '$1 == "libstdc++.so.6" { print $3 }')
+if ! dpkg-query --search "$(realpath "$runtime")" &>/dev/null; then
+  printf '%s\n' 'libstdc++ 6 libstdc++6' 'libgcc_s 1 libgcc-s1' >>debian/shlibs.local
+  echo "The package needs $runtime, which belongs to no Debian package. Give each machine that library." >&2
+fi
 to_run=$(dpkg-shlibdeps -O -xflotilla "${binaries[@]}")
 to_compile="libexpected-dev, pkgconf | pkg-config"
 for module in $(pkg-config --print-requires-private "$description"); do
