@@ -99,6 +99,8 @@ class Runbook(ArchiveCase):
 
     def start_the_new_cluster(self, first: str) -> None:
         self.start([first, 'empty1', 'empty2'])
+        refusal = self.type('flotilla follow feed --once', status=1)
+        self.type(re.search(r'`(flotilla consumer reset .*?)`', refusal)[1])
         self.check()
 
     def test_restore_a_backup(self) -> None:
@@ -158,7 +160,7 @@ class Runbook(ArchiveCase):
         recover = self.lose_a_majority(survivors_lag=True)
         self.assertIn('WARNING: the archive has later entries', self.type('flotilla replay n2 shorter'))
         self.type('mv archive elsewhere')
-        self.assertIn('It may have later commands', self.type(recover, answer='n\n', status=1))
+        self.assertIn('may have later commands', self.type(recover, answer='n\n', status=1))
         self.assertIn('has later entries', self.type(recover + ' --archive elsewhere', answer='y\n', status=1))
         self.assertIn('cannot be read', self.type(recover + ' --yes --archive misspelt', status=1))
         self.type('cp -a elsewhere archive',

@@ -4,6 +4,7 @@
 usage: alerts_test.py FLOTILLA
 """
 import json
+import math
 import pathlib
 import re
 import shutil
@@ -28,7 +29,7 @@ class Alerts(ArchiveCase):
             for name, value in ({'up': 1} | samples(member) | (changed or {})).items():
                 metric, _, labels = name.rstrip('}').partition('{')
                 series.append({'series': f'{metric}{{job="flotilla",instance="{member.address}",{labels}}}',
-                               'values': f'{value:f}x24'})
+                               'values': 'NaN ' * 25 if math.isnan(value) else f'{value:f}x24'})
         test = {'rule_files': [str(ROOT / 'docs/monitoring/alerts.yml')], 'evaluation_interval': '5m', 'tests': [{
             'interval': '5m', 'input_series': series,
             'promql_expr_test': [{'expr': 'count by (alertname, kind) (ALERTS{alertstate="firing"})',

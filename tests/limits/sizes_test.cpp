@@ -270,7 +270,7 @@ TEST_CASE("Ranges and topics of a subscription") {
   DB& db = subject.open();
   Subscribe wanted{.topics = {"alarms"}};
   for (int table = 1; table < 1000; ++table) wanted.ranges.push_back({.table = std::to_string(table)});
-  must(db.subscribe(wanted, [](const News&) {}));
+  const Subscription largest = must(db.subscribe(wanted, [](const News&) {}));
   wanted.topics.emplace_back("news");
   subject.refuses(db.subscribe(wanted, [](const News&) {}), Errc::invalid_argument);
 }

@@ -22,7 +22,7 @@ test('300 calls at once run in their order, and none runs twice although their l
   page.on('websocket', (socket) => sockets.push(socket.url()));
   await openLots('burst', 300).finally(() => clearInterval(killer));
   assert.ok(sockets.some((url) => !url.includes(links[0].address)), 'the leader has answered all calls');
-  assert.deepEqual(await pricesOf('burst'), [...Array(300).keys()]);
+  assert.deepEqual(await pricesOf('burst'), [...Array(300).keys()].map(BigInt));
 });
 
 test('one changed row among 2,000 sends under 2 KB', async (context) => {
@@ -41,14 +41,16 @@ test('one changed row among 2,000 sends under 2 KB', async (context) => {
   const [whole, change] = [second - first, received() - second];
   const { rows } = await page.evaluate(([statement, lot]) => window.client.sql(statement, [lot]), [statement, lots[0]]);
   await shows((shown) => assert.deepEqual(shown, rows));
-  const size = Buffer.byteLength(JSON.stringify(rows));
+  const size = Buffer.byteLength(JSON.stringify(rows, (_, value) => typeof value === 'bigint' ? Number(value) : value));
   context.diagnostic(`${size} bytes of JSON were sent in ${whole}, and the change in ${change}`);
   assert.ok(change < 2000 && whole < size / 4);
 });
 
 test('over HTTP, a burst of queries holds up no call', async () => {
   const done = await page.evaluate(async () => {
-    window.WebSocket = undefined;
+    // Only a client without a token takes no sockets, but a page on another origin needs one.
+    const { Cluster } = await import('./flotilla-db/cluster.js');
+    Object.defineProperty(Cluster.prototype, 'hasSockets', { value: false });
     const client = new window.Client(window.addresses.slice(1), { token: window.token });
     let answers = 0;
     const queries = Array.from({ length: 100 }, (_, number) => client.sql('SELECT ?', [number]).then(() => ++answers));

@@ -7,5 +7,5 @@ if ! command -v chromium >/dev/null || ! command -v node >/dev/null || [ ! -d no
 fi
 [ $# -gt 0 ] || set -- ./*_test.mjs
 status=0
-for file in "$@"; do node --test "$file" || status=1; done
+for file in "$@"; do node --test --test-timeout=300000 --test-force-exit "$file" || status=1; done
 exit $status

@@ -310,6 +310,7 @@ test('while a migration runs, rows of the previous layout are marked', async (t)
   old.run(['call', 'fill', '1000']);
   await member.end();
   member.env = { VERSION: 'layout' };
+  member.words.push('--auto-migrate=false');
   member.start();
   old.run(['status', '--wait']);
   old.run(['call', 'tick', '0']); // a step keeps to its pace only beside other work

@@ -19,7 +19,7 @@ async function work({ addresses, token, tab, tabCount, lotCount }) {
     const shown = state.shown[lot - 1] = { amount: 0, index: 0 };
     const observer = (amountIn) => ({
       onResult(value, { index, member }) {
-        const amount = amountIn(value) ?? 0;
+        const amount = Number(amountIn(value) ?? 0);
         if (amount < shown.amount || index < shown.index) state.wrong.push({ lot, amount, index, after: { ...shown } });
         Object.assign(shown, { amount, index, member });
         ++state.results;
@@ -58,11 +58,13 @@ test('no result goes back in time, and no command runs twice', async (context) =
   let onCall = () => {};
   for (const page of tabs) {
     page.on('websocket', (socket) => socket.on('framesent', ({ payload }) => {
-      const id = JSON.parse(payload).request_id;
-      if (!id) return;
-      if (requestIds.has(id)) ++repeats;
-      requestIds.add(id);
-      onCall();
+      for (const request of [JSON.parse(payload)].flat()) {
+        const call = request.request_id?.split('.', 3).join('.');  // its session and its number
+        if (!call) continue;
+        if (requestIds.has(call)) ++repeats;
+        requestIds.add(call);
+        onCall();
+      }
     }));
   }
   for (const [tab, page] of tabs.entries()) {

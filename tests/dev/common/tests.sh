@@ -75,6 +75,7 @@ files_in_memory() {
   free=$(df --output=avail -k /dev/shm 2>/dev/null | tail -n 1)
   [ "${free:-0}" -gt $((4 << 20)) ] && memory=$(mktemp -d /dev/shm/flotilla-tests-XXXXXX) || return
   trap 'rm -rf "$memory"' EXIT
+  chmod go+x "$memory"  # some tests run PostgreSQL as another user
   # A container may forbid programs there, and some tests build one.
   printf '#!/bin/sh\n' >"$memory/program" && chmod +x "$memory/program" && "$memory/program" 2>/dev/null && export TMPDIR=$memory
 }
