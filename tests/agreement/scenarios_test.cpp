@@ -137,6 +137,22 @@ TEST_CASE("a majority confirms a result of which a member without its data knows
   }
 }
 
+TEST_CASE("the digest of lost data is confirmed unless the operator has given it up") {
+  for (const bool is_given_up : {false, true}) {
+    Trio trio;
+    trio.tally.emplace(trio.term, is_given_up);
+    trio.run(a, "x");
+    trio.run(b, "x");
+    trio[c].begin({.mark = {first, vote_after(0, 'y').digest}});
+    trio[c].make_void(true);
+    trio.report({c});
+    trio.count();
+    trio.report({a, b});
+    trio.count();
+    CHECK((trio[a].agreed() == first) == is_given_up);
+  }
+}
+
 TEST_CASE("a joint configuration needs a majority of both groups") {
   Trio trio;
   trio.configuration = voters({c});
@@ -353,6 +369,8 @@ TEST_CASE("data that was applied without a confirmation is a vote that cannot be
     CHECK(trio[a].is_wrong());
     trio.tell(b);
     CHECK(trio[b].is_proven());
+    trio[a].begin({.published = {second, 2}});
+    CHECK_FALSE(trio[a].is_wrong());
   }
   SUBCASE("without a majority, only an operator can help") {
     start_with(c, 3);

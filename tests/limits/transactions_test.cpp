@@ -48,7 +48,8 @@ TEST_CASE("Writes and result of a transaction") {
   Subject subject;
   DB& db = open_with_texts(subject);
   const auto write = [&db](std::size_t row_bytes, std::size_t result_bytes) {
-    return db.transact([=](Transaction& txn) { return txn.put(texts, 0, filler(row_bytes)), filler(result_bytes); });
+    const auto put = [=](Transaction& txn) { return txn.put(texts, 0, filler(row_bytes)), filler(result_bytes); };
+    return db.transact("put", put, {});
   };
   constexpr std::size_t header_bytes = 3;  // of the encoded result
   CHECK(must(write(1, 64 * kib - header_bytes)).size() == 64 * kib - header_bytes);

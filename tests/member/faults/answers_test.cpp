@@ -225,6 +225,16 @@ TEST_CASE("an answer stays although one of its two voters is lost and the third 
   members.check_settled_on("b");
 }
 
+TEST_CASE("a dispute waits for a voter that cannot run the entry, but may have voted for it before a power loss") {
+  Stamping members("aba");
+  const Index entry = members.inherit_stamp().index;
+  members[2].lose_power([] { return false; });
+  members[2].set_more_commands([] { return Commands(); });
+  for (const std::size_t i : {0U, 2U}) members.start(i);
+  members.scheduler.run_for(30s);
+  CHECK(members.leader().status().confirmed_index < entry);
+}
+
 TEST_CASE("an entry that has failed takes no effect when a power loss makes it run again") {
   Stamping members("abc");
   CHECK(members.call(0, "stamp").error() == Errc::command_failed);
