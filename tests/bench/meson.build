@@ -47,5 +47,6 @@ if get_option('bench_peers')
   etcd_protocol = static_library('etcd_protocol', etcd_sources, dependencies: grpc_dep,
     override_options: ['warning_level=0', 'werror=false'], cpp_args: '-w', kwargs: bench)
   executable('etcd_worker', 'etcd_worker.cpp', etcd_sources[1], etcd_sources[3], link_with: [workload, etcd_protocol],
+    cpp_args: '-Wno-cpp',  # Abseil includes <ciso646>, about which the standard library warns
     dependencies: [fmt_dep, grpc_dep], kwargs: bench)
 endif

@@ -194,7 +194,8 @@ class Postgres(ExportCase):
             if len(expected) == 2:
                 self.start_exporter('bills', 'samples', 'rates')
             self.catch_up()
-            self.assertEqual(self.select('SELECT total, count, state, due, at, delay FROM bills ORDER BY key'), expected)
+            rows = self.select('SELECT total, count, state, due, at, delay FROM bills ORDER BY key')
+            self.assertEqual(rows, expected)
         self.assertEqual((self.types('samples')[0], self.types('rates')), ('uuid', ['text', 'numeric']))
 
     def test_a_uuid_and_a_decimal_can_be_a_key(self):

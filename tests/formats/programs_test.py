@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compiles the examples and the tutorial of the previous release against this build, and runs them. README.md says more.
+"""Compiles and runs the examples and the tutorial of the previous release with this build. README.md says more.
 
 usage: programs_test.py BUILD_DIRECTORY COMPILER... [-k PART_OF_A_NAME]
 """
