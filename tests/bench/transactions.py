@@ -22,7 +22,7 @@ def microseconds(function, *args):
 with Client(sys.argv[1]) as client:
     commands, transactions = [], []
     for _ in range(2000):
-        commands.append(microseconds(client.call, 'transfer', (*random.sample(range(100_000), 2), 0, 0)))
+        commands.append(microseconds(client.call, 'transfer', (*random.sample(range(100_000), 2), 'none', 0)))
         transactions.append(microseconds(client.transact, transfer, *random.sample(range(100_000), 2)))
 command, transaction = statistics.median(commands), statistics.median(transactions)
 print(f'From Python, a command takes {command:.0f} us, and a transaction {transaction:.0f} us: '

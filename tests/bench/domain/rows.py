@@ -45,15 +45,20 @@ def ledger_large(row: Row) -> None:
               lambda times: new_ledger(row, row.ours('on_ledger'), times))
 
 
+def indexing(row: Row) -> Program:
+    """The build must begin with the measurement, and not by itself when the member opens."""
+    return row.ours('on_index', row.options.indexed).plus(auto_migrate='false')
+
+
 def index(row: Row) -> None:
     rows = row.options.indexed
-    filled = row.start({'SQLite': Program('on_index', rows).plus(on='sqlite'), 'Flotilla': row.ours('on_index', rows)})
+    filled = row.start({'SQLite': Program('on_index', rows).plus(on='sqlite'), 'Flotilla': indexing(row)})
     row.turns(f'index on {rows:,} rows', filled, lambda one: row.on_copy(one, Work('index', rows)))
 
 
 def index_loaded(row: Row) -> None:
     rows = row.options.indexed
-    filled = row.worker(row.ours('on_index', rows), True)
+    filled = row.worker(indexing(row), True)
     # A shorter turn would spend a larger share on its last checkpoint.
     building = Work('visit_during_index', 0, 64)
     trial = row.on_copy(filled, building)
