@@ -3,7 +3,7 @@
 #        ./dev bench NAME [ARGUMENT...]
 #
 # Without arguments, it measures all figures of the manual: the same work on Flotilla, etcd, Redis, dqlite and LMDB, and then the
-# benchmarks that the manual names. This takes about 90 minutes. It installs these databases and starts them on this machine only.
+# benchmarks that the manual names. This takes about 100 minutes. It installs these databases and starts them on this machine only.
 # With flags, it runs only the first part. --quick takes 5 minutes, and `tests/bench/compare.py --help` lists the other flags.
 # docs/performance.md explains the results.
 #
