@@ -40,7 +40,8 @@ std::string serve(testing::Scratch& db, Request::Kind kind, const std::string& b
   const detail::Attempt::Member member{detail::Declarations::of(fuzzed_program()), 1 << 20};
   const ReadTxn txn = db.read();
   if (kind == Request::Kind::commit) {
-    if (const auto call = (*request)->commit({txn, member, {}}, body.size() % 2 == 0)) commit_in(db, *call);
+    const bool has_request_id = body.size() % 2 == 0 && body.contains("name");  // an id needs a name
+    if (const auto call = (*request)->commit({txn, member, {}}, has_request_id)) commit_in(db, *call);
     return {};
   }
   const Result<Bytes> answer = (*request)->read({txn, member, {}, body.size() % 2 == 0});
@@ -50,7 +51,7 @@ std::string serve(testing::Scratch& db, Request::Kind kind, const std::string& b
 
 const std::string sample_commit =
     R"({"writes":[{"table":"samples","key":["a","123e4567-e89b-12d3-a456-426614174000"],"value":["n",null,true,1,2,3,)"
-    R"(0.5,-0,"1.50","paid","2026-02-01",null,"PT1M",["t"],[1],[7],{"v":"2026-02-01T10:00Z"},)"
+    R"(0.5,-0,"1.50","paid","2026-02-01",null,"PT1M",["t"],["paid"],[7],{"v":"2026-02-01T10:00Z"},)"
     R"([[1,true]],[1,[2,"x"]],["1.00","2026-02-01",[]]]}]})";
 const std::vector<std::string> seed_commits{
     R"({"writes":[{"table":"accounts","key":"a","value":{"cents":5}},{"table":"postings","key":1,"value":["a"]}]})",
