@@ -40,7 +40,7 @@ std::string serve(testing::Scratch& db, Request::Kind kind, const std::string& b
   const detail::Attempt::Member member{detail::Declarations::of(fuzzed_program()), 1 << 20};
   const ReadTxn txn = db.read();
   if (kind == Request::Kind::commit) {
-    const bool has_request_id = body.size() % 2 == 0 && body.contains("name");  // an id needs a name
+    const bool has_request_id = body.size() % 2 == 0;
     if (const auto call = (*request)->commit({txn, member, {}}, has_request_id)) commit_in(db, *call);
     return {};
   }
@@ -65,7 +65,11 @@ const std::vector<std::string> seed_reads{R"({"table":"accounts","keys":["a",""]
 
 std::unique_ptr<testing::Scratch> filled_database() {
   auto db = std::make_unique<testing::Scratch>(fuzzed_program());
-  for (std::size_t at = 0; at < 3; ++at) serve(*db, Request::Kind::commit, seed_commits[at]);
+  for (std::size_t at = 0; at < 3; ++at) {
+    std::string body = seed_commits[at];
+    if (body.size() % 2 == 0) body += ' ';  // so that it has no request id, which would need a name
+    serve(*db, Request::Kind::commit, body);
+  }
   const ReadTxn txn = db->read();
   if (named_samples(txn).empty()) std::abort();
   return db;
