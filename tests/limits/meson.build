@@ -9,6 +9,7 @@ test('limits_capacity', limits_tests, args: '--test-suite=limits.capacity', suit
 
 # Each test inserts, replaces and deletes at the limit. Exceeding the limit takes as long as reaching it, so each does that with
 # one operation. A command outgrows a write buffer of 64 MiB, and fits into one of 2,048 MiB.
+# Commands can run on more than one thread. With an arena for each, the cap would also count what the others have freed.
 foreach words : [
   # rows    table         order        buffer  beyond
   ['small', 'plain',      'ascending', '0',    'insert'],
@@ -26,5 +27,6 @@ foreach words : [
   ['huge',  'plain',      'scattered', '0',    'insert'],
 ]
   test('_'.join('limits_writes', words[0], words[1], words[2], words[3]), limits_tests, args: '--test-suite=limits.writes',
-    env: {'FLOTILLA_WRITES': ' '.join(words)}, suite: ['limits', 'extended'], timeout: 1800, is_parallel: false)
+    env: {'FLOTILLA_WRITES': ' '.join(words), 'MALLOC_ARENA_MAX': '1'}, suite: ['limits', 'extended'], timeout: 1800,
+    is_parallel: false)
 endforeach

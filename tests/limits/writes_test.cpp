@@ -153,7 +153,8 @@ TEST_CASE("Writes of one command") {
   Stage stage = Stage::empty;
   for (const std::string operation : {"insert", "replace", "delete"}) {
     CAPTURE(operation);
-    subject.open(2 * gib + *subject.options.write_buffer_bytes * 5 / 2);  // empties the buffer, and ends a bypass
+    // This empties the buffer, and ends a bypass. docs/tuning.md counts large values on top of the pages and the copy.
+    subject.open(2 * gib + (rows == "huge" ? gib / 2 : 0) + *subject.options.write_buffer_bytes * 5 / 2);
     if (stages.at(operation) == stages.at(beyond)) {
       const Result<Bytes> refused = db.command("write", {operation, "beyond"}).get();
       subject.refuses(refused, Errc::command_failed);

@@ -1,7 +1,7 @@
 #include "state/values/effects.hpp"
 
-#include <algorithm>
-#include <new>
+#include <cstdlib>
+#include <tuple>
 
 #include "base/codec.hpp"
 
@@ -42,24 +42,31 @@ bool take_op(std::string_view& bytes, EffectOp& op) {
 }
 
 void EffectRecorder::clear() noexcept {
-  if (memory_.size() > reused_record_bytes_max) std::string().swap(memory_);
+  if (capacity_ > reused_record_bytes_max) {
+    memory_.reset();
+    capacity_ = 0;
+  }
   size_ = 0;
   is_complete_ = true;
 }
 
+/// A record can have a gigabyte. realloc() remaps a large block, where a string would hold the old block beside one of
+/// twice its size.
 [[gnu::noinline]] void EffectRecorder::grow(std::size_t bytes) noexcept {
-  try {
-    memory_.resize(size_ + bytes + 4096);
-  } catch (const std::bad_alloc&) {
-    is_complete_ = false;
-  }
+  const std::size_t capacity = size_ + bytes + size_ / 4 + 4096;
+  void* const grown = std::realloc(memory_.get(), capacity);
+  is_complete_ = grown != nullptr;
+  if (!is_complete_) return;
+  std::ignore = memory_.release();
+  memory_.reset(static_cast<char*>(grown));
+  capacity_ = capacity;
 }
 
 char* EffectRecorder::extend(std::size_t bytes) noexcept {
-  if (is_complete_ && size_ + bytes > memory_.size()) grow(bytes);
+  if (is_complete_ && size_ + bytes > capacity_) grow(bytes);
   if (!is_complete_) return nullptr;
   size_ += bytes;
-  return memory_.data() + size_ - bytes;
+  return memory_.get() + size_ - bytes;
 }
 
 void EffectRecorder::begin_entry() noexcept {
@@ -87,8 +94,8 @@ void EffectRecorder::add_all(std::string_view ops) noexcept {
 
 [[gnu::flatten]] void EffectRecorder::select(std::string_view table, TableKind kind) noexcept {
   const auto byte = static_cast<char>(kind);
-  if (selected_at_ != 0 && memory_[selected_at_ - 1] == byte &&
-      std::string_view(memory_.data() + selected_at_, selected_bytes_) == table)
+  if (selected_at_ != 0 && memory_.get()[selected_at_ - 1] == byte &&
+      std::string_view(memory_.get() + selected_at_, selected_bytes_) == table)
     return;
   add(EffectOp::Kind::select, {&byte, 1}, table);
   selected_at_ = is_complete_ ? size_ - table.size() : 0;
@@ -103,7 +110,7 @@ void EffectRecorder::truncate(std::size_t size) noexcept {
 void EffectRecorder::end_entry(const EffectRecord& head) noexcept {
   if (size_ - entry_at_ > UINT32_MAX) is_complete_ = false;  // the rules of 0.1.0 do not limit a command's writes
   if (!is_complete_) return;
-  Memory memory(memory_.data() + entry_at_);
+  Memory memory(memory_.get() + entry_at_);
   BasicEncoder(memory)
       .u32(static_cast<std::uint32_t>(size_ - entry_at_ - record_head_bytes))
       .u64(head.term.value)
@@ -114,7 +121,7 @@ void EffectRecorder::end_entry(const EffectRecord& head) noexcept {
 }
 
 std::optional<std::string_view> EffectRecorder::records() const noexcept {
-  return is_complete_ ? std::optional(std::string_view(memory_.data(), size_)) : std::nullopt;
+  return is_complete_ ? std::optional(std::string_view(memory_.get(), size_)) : std::nullopt;
 }
 
 }  // namespace flotilla::state

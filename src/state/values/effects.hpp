@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <memory>
 #include <optional>
 #include <string>
@@ -82,7 +83,12 @@ class EffectRecorder {
   void grow(std::size_t bytes) noexcept;
   char* extend(std::size_t bytes) noexcept;
 
-  std::string memory_;
+  struct Free {
+    void operator()(char* memory) const noexcept { std::free(memory); }
+  };
+
+  std::unique_ptr<char, Free> memory_;
+  std::size_t capacity_ = 0;
   std::size_t size_ = 0;
   std::size_t entry_at_ = 0;  ///< the offset of the current entry's record
   /// The offset of the name in the entry's last `select`; 0 if there is none.
