@@ -10,7 +10,8 @@
 #   domain        Compare the default options with etcd, Redis, RocksDB and SQLite: remote puts, SET, random puts, TPC-C, request
 #                 ids, a ledger, and scans. This takes about 8 minutes. `./dev bench domain --help` lists further rows and flags.
 #   transfers     Compare transfers from C++, TypeScript, Python and plain HTTP with Tarantool, Valkey and PostgreSQL. It also
-#                 measures a scan in Python, backups and live updates. This takes about 25 minutes, and needs micromamba.
+#                 measures a scan in Python, backups and live updates. This takes about 25 minutes. It needs micromamba,
+#                 and a system with the package tarantool, which Debian 14 lacks.
 #                 Flags: --rounds, --seconds (of a measurement), --only, --uniform, --directory.
 #   distance      Count the round trips of a call with three and five voters, 20 ms apart, and those of etcd. Argument: the
 #                 seconds per row.
@@ -44,7 +45,7 @@
 peer_packages=(etcd-server libdqlite-dev libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc python3 redis-server)
 domain_packages=(librocksdb-dev python3)
 queries_packages=(wrk)
-transfers_packages=(tarantool wrk)
+transfers_packages=(wrk)
 typed_files_packages=(sqlite3 time)
 
 cli=src/cli/flotilla
@@ -92,7 +93,7 @@ bench_transfers() {
   local peers=build/peers
   [ -x $peers/bin/valkey-server ] || micromamba create --quiet --yes --prefix "$PWD/$peers" --override-channels \
     --channel conda-forge postgresql python redis-py valkey-server </dev/null || die "this needs micromamba"
-  install_servers "${transfers_packages[@]}" && install_node_modules tests/bench/transfers &&
+  install_servers tarantool "${transfers_packages[@]}" && install_node_modules tests/bench/transfers &&
     build release tests/bench/transfers/bank packaging/libflotilla-c.so.1 &&
     PYTHONPATH=$PWD/lib/python FLOTILLA_LIBRARY=$PWD/build/release/packaging/libflotilla-c.so.1 exec python3 -B \
       tests/bench/transfers/race.py --bank build/release/tests/bench/transfers/bank --peers "$PWD/$peers/bin" "$@"

@@ -57,7 +57,8 @@ bootstrap() {
   [ -n "$(debian_mirror)" ] || apt-get update
   mirror=$(debian_mirror)
   # In a namespace, because it mounts /proc. The folder can be made again, so dpkg need not sync.
-  unshare --mount debootstrap --variant=minbase "$suite" "$cache/$suite" ${mirror:+"$mirror"} &&
+  # All releases of Debian share the script of sid, and an older debootstrap does not know the name of a newer one.
+  unshare --mount debootstrap --variant=minbase "$suite" "$cache/$suite" "$mirror" sid &&
     echo force-unsafe-io >"$cache/$suite/etc/dpkg/dpkg.cfg.d/unsafe-io"
 }
 

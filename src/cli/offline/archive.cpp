@@ -6,6 +6,8 @@
 #include <sstream>
 #include <vector>
 
+#include <fmt/ranges.h>
+
 #include "base/printable.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
