@@ -194,8 +194,10 @@ class Golden:
     def test_request_ids_scripts_and_passwords_still_work(self):
         with self.member('killed') as member:
             member.wait()
-            request = next(step for step in self.expected['steps'] if 'Idempotency-Key:order-17' in step['words'])
-            self.assertEqual(workload.run(member, [request]), [with_booleans(request)])
+            requests = [step for step in self.expected['steps']
+                        if step['words'][2:3] == ['/commands/put_if_absent'] and 'Idempotency-Key' in step['words'][-1]]
+            self.assertTrue(requests)
+            self.assertEqual(workload.run(member, requests), [with_booleans(request) for request in requests])
             self.assertEqual(member.run('ls', 'orders'), '')
             script = next(step['words'][1] for step in self.expected['steps'] if step['words'][0] == 'EVALSHA')
             with member.redis() as client:
