@@ -138,7 +138,9 @@ TEST_CASE("JSON may leave out the fields that an earlier program lacked, and no 
 TEST_CASE("a member of the earlier release takes JSON that has come from an upgraded one") {
   test::Cluster cluster(3, patient, one::program());
   upgrade(cluster, 2, two::program());
-  REQUIRE_OK(cluster[0].call(one::Api::edit, 1, "text"));
+  // The others learn the new types from the log, before the first call of that member.
+  REQUIRE(cluster[2].call(two::Api::edit, 1, "text").value() == two::Note{"text", 100, 4});
+  REQUIRE_OK(cluster[0].barrier().get());
   const model::Functions all = model::functions_of(cluster[0]).value();
   const model::Function& save = *std::ranges::find(all.commands, "save", &model::Function::name);
   const auto call = [&](std::string_view body) {
