@@ -6,7 +6,8 @@
 export GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864  # huge pages make every compiler faster
 [[ ($1 == */g++ || $1 == */clang++*) && " $* " == *" -c "* && " $* " == *" -I../.. "* && $* == *-unity*.cpp* ]] || exec "$@"
 header=tests/support/precompiled.hpp
-libraries=(/usr/include/fmt/format.h /usr/include/tl/expected.hpp)
+# One header of each package that it reads, so that an upgrade of any of them makes it anew.
+libraries=(/usr/include/{errno.h,linux/errno.h,fmt/format.h,tl/expected.hpp})
 [ -f ../../$header ] && versions=$(stat -L -c %Y "$1" ../../$header "${libraries[@]}" 2>/dev/null) || exec "$@"
 
 flags=(-pthread)
