@@ -136,6 +136,8 @@ constexpr auto rare_stories = std::to_array<RareStory>({
      "calls that a feature has left"},
     // The only survivor has taken a snapshot in place of events that the consumer has not read.
     {800157, "history.episode:7816", "recoveries that lose unread events"},
+    // A restore rewinds the consumer to events that only replaced members have archived.
+    {37758457, "history.episode:8386 history.episode:7518", "the cluster is restored"},
 });
 
 bool play_rare_stories(const Settings& settings) {

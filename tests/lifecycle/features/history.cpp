@@ -141,7 +141,8 @@ class Life {
     const std::size_t moment = world_.draw(moments_.size());
     for (const auto& member : cluster_.members) {
       if (!restore(moment)) return cluster_.revive();
-      install(*member, place("restored"));
+      // The rewound consumer may need events that only a replaced member has archived, so one member gets those files.
+      install(*member, place("restored"), member == cluster_.members.front() ? place("retired") : fs::path());
     }
     rows_ = moments_.at(moment).rows;
     copied_ = 0;
@@ -283,9 +284,10 @@ class Life {
     cluster_.settle();
   }
 
-  /// Replaces all but the member's archive.
-  void install(ArchivedMember& member, const fs::path& data) {
+  /// Replaces all but the member's archive, to which it may add another one.
+  void install(ArchivedMember& member, const fs::path& data, const fs::path& added_archive = {}) {
     copy_tree(member.options().journal_dir, vacant("kept"));
+    if (!added_archive.empty()) copy_tree(added_archive, place("kept"));
     member.erase_disk();
     member.plant(place("kept"), member.options().journal_dir);
     member.plant(data, member.options().data_dir);
