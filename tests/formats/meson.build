@@ -18,6 +18,10 @@ if sqlite_dep.found()
 endif
 test('formats_unconfirmed', find_program('unconfirmed.py'), args: accounts, env: {'PYTHONDONTWRITEBYTECODE': '1'},
      suite: 'system', timeout: 120)
+test('formats_background', find_program('background.py'),
+     args: [executable('sums', 'sums.cpp', link_with: cli_lib, include_directories: lib_include,
+                       dependencies: db_dep, cpp_args: '-O0', build_by_default: false), chaos_clock],
+     env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'system', timeout: 120)
 # For the next test:
 foreach release : ['0.1.0', '1.0.0', '1.0.1', '1.1.0', '1.2.0', '1.3.0']
   configure_file(input: 'sets' / release + '.tar.xz', output: release + '.tar.xz', copy: true)
