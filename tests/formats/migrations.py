@@ -8,10 +8,10 @@ import shutil
 import subprocess
 import sys
 import tarfile
-import tempfile
 import unittest
 
 import contents
+import golden
 from program import Member, Program, require, wait_until
 from record import BEGIN, SOON, anonymous
 from tables import DECADES, select
@@ -120,9 +120,7 @@ class Golden:
     """The tests for the files of self.release."""
 
     def setUp(self):
-        self.files = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        with tarfile.open(GOLDEN / f'{self.release}.tar.xz') as archive:
-            archive.extractall(self.files)
+        self.files = golden.unpack(GOLDEN / f'{self.release}.tar.xz', self.enterContext)
         self.names = [name for name in VERSIONS if (self.files / name).exists()]
 
     def balances(self, name):
@@ -197,8 +195,4 @@ def load_tests(loader, *_):
 
 
 if __name__ == '__main__':
-    if sys.argv[3:] == ['--record']:
-        with tempfile.TemporaryDirectory() as scratch:
-            record(pathlib.Path(scratch))
-    else:
-        unittest.main(argv=sys.argv[:1] + sys.argv[3:])
+    golden.main(record, sys.argv[3:])

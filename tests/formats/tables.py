@@ -8,10 +8,10 @@ import pathlib
 import subprocess
 import sys
 import tarfile
-import tempfile
 import unittest
 
 import contents
+import golden
 from program import Member, Program, require, wait_until
 
 GOLDEN = pathlib.Path(__file__).with_name('tables.tar.xz')
@@ -92,9 +92,7 @@ def balances(count):
 
 class Golden(unittest.TestCase):
     def setUp(self):
-        self.files = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        with tarfile.open(GOLDEN) as archive:
-            archive.extractall(self.files)
+        self.files = golden.unpack(GOLDEN, self.enterContext)
 
     def start(self, version, name=None):
         member = self.enterContext(Member(program(version), self.files / (name or version)))
@@ -152,8 +150,4 @@ class Golden(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    if sys.argv[2:] == ['--record']:
-        with tempfile.TemporaryDirectory() as scratch:
-            record(pathlib.Path(scratch))
-    else:
-        unittest.main(argv=sys.argv[:1] + sys.argv[2:])
+    golden.main(record, sys.argv[2:])

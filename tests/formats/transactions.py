@@ -9,10 +9,10 @@ import pathlib
 import shutil
 import sys
 import tarfile
-import tempfile
 import unittest
 
 import contents
+import golden
 from program import Member, Program, require, wait_until
 from record import BEGIN, SOON, anonymous
 
@@ -124,9 +124,7 @@ def record(files):
 
 class Golden(unittest.TestCase):
     def setUp(self):
-        self.files = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        with tarfile.open(GOLDEN) as archive:
-            archive.extractall(self.files)
+        self.files = golden.unpack(GOLDEN, self.enterContext)
         self.expected = json.loads((self.files / 'expected.json').read_text())
         self.program = program_at(SOON, self.files)
 
@@ -164,8 +162,4 @@ class Golden(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    if sys.argv[3:] == ['--record']:
-        with tempfile.TemporaryDirectory() as scratch:
-            record(pathlib.Path(scratch))
-    else:
-        unittest.main(argv=sys.argv[:1] + sys.argv[3:])
+    golden.main(record, sys.argv[3:])

@@ -12,9 +12,9 @@ import shutil
 import signal
 import sys
 import tarfile
-import tempfile
 import unittest
 
+import golden
 from program import Member, Program, require, wait_until
 from record import anonymous
 
@@ -71,9 +71,7 @@ class Golden(unittest.TestCase):
     def check(self, first, deposits, has_redo_log=True):
         """The members in `first` elect a leader before the third one starts."""
         with contextlib.ExitStack() as stack:
-            files = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
-            with tarfile.open(GOLDEN) as archive:
-                archive.extractall(files)
+            files = golden.unpack(GOLDEN, stack.enter_context)
             for host in () if has_redo_log else HOSTS:
                 shutil.rmtree(files / host / 'redo')
             members = [start(stack, files, host) for host in first]
@@ -100,8 +98,4 @@ class Golden(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    if sys.argv[2:] == ['--record']:
-        with tempfile.TemporaryDirectory() as scratch:
-            record(pathlib.Path(scratch))
-    else:
-        unittest.main(argv=sys.argv[:1] + sys.argv[2:])
+    golden.main(record, sys.argv[2:])
